@@ -197,6 +197,7 @@ impl Administrators {
         match reply {
             Reply::Query(Ok(Report::Plan(plan))) => {
                 administrator.plan = Some(plan.id);
+                world.note_plan(plan);
                 // The operator reads an override before confirming it.
                 let is_expected = plan.changes.iter().all(|change| gone(world).contains(change.node()))
                     && plan.blockers.iter().all(|blocker| blocker.code != "replicas");

@@ -24,6 +24,7 @@ use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
 use crate::mutant::Mutant;
 use crate::setup::LWW;
+use crate::world::exemptions::clocks;
 use crate::world::{Access, World};
 
 /// Clients change keys this often, so that a key rests long enough for its tombstone to be purged.
@@ -77,21 +78,8 @@ impl KeyHistory {
                 changes_ttl_only: true,
             })
         });
-        let renewals = self.renewals_of_unseen_puts().filter(|_| has_sites);
+        let renewals = clocks::renewals_of_unseen_puts(&self.changes).filter(|_| has_sites);
         self.changes.values().copied().chain(unknown).chain(renewals).collect()
-    }
-
-    /// With several sites, a TTL change may take effect after a put that overlaps it, without having read that put (rule P21).
-    /// So may it after a later put that never had its second round, since only the clocks order those two.
-    fn renewals_of_unseen_puts(&self) -> impl Iterator<Item = Change> {
-        self.changes.values().filter(|change| change.changes_ttl_only).flat_map(|renewal| {
-            let is_concurrent = |put: &Change| put.overlaps(renewal) || put.acknowledged_us.is_none();
-            let puts = self.changes.values().filter(move |put| !put.changes_ttl_only && is_concurrent(put));
-            puts.filter_map(|put| {
-                let result = Some(Stored { ttl: renewal.result?.ttl, ..put.result? });
-                Some(Change { result, acknowledged_us: None, ..*renewal })
-            })
-        })
     }
 
     fn note_update(&mut self, operation: &Operation, result: &Result<Answer, Failure>, ended_us: u64) {
@@ -168,8 +156,10 @@ impl Commands {
     pub(crate) fn check(&self, world: &mut World) -> Option<Violation> {
         self.keys.iter().find_map(|(key, history)| {
             let row = Row::new(LWW, key_of(*key));
-            let (losses, end_us) = (world.losses_of(&row), world.beyond_repair_us(&row));
-            let is_excused = |began_us, ended_us| ended_us >= end_us || losses.overlap(began_us, ended_us);
+            let losses = world.losses_of(&row);
+            let end_us = world.beyond_repair_us(&row);
+            let is_excused =
+                |began_us, ended_us| ended_us >= end_us || losses.may_hide_writes(began_us, ended_us);
             let (mut changes, mut reads) = (
                 history.possible_changes(world.setup.sites.iter().any(|&site| site > 0)),
                 history.reads.clone(),

@@ -1,10 +1,12 @@
 //! Coverage counters. A batch of seeds fails if one of these events never occurs.
 
+mod latencies;
 mod pairs;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+pub use self::latencies::{Latencies, Tally};
 use shared::wire::status::Counters;
 
 pub(crate) use self::pairs::Feature;
@@ -175,6 +177,7 @@ pub const REQUIRED: &[&str] = &[
 pub struct Coverage {
     counts: BTreeMap<&'static str, u64>,
     pub pairs: Pairs,
+    pub latencies: Latencies,
     /// The operations that were answered, and those of them whose checks no fault has relaxed.
     pub(crate) operations: (usize, usize),
 }
@@ -216,6 +219,7 @@ impl Coverage {
     /// Adds another run's counts.
     pub fn merge(&mut self, other: &Self) {
         self.pairs.0.extend(&other.pairs.0);
+        self.latencies.merge(other.latencies);
         self.add_operations(other.operations.0, other.operations.1);
         other.counts.iter().for_each(|(&what, &times)| self.add(what, times));
     }

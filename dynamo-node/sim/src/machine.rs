@@ -61,6 +61,8 @@ pub struct Machine {
     pub clock: Clock,
     /// The simulated time at which its paused process resumes.
     pub frozen_until_us: u64,
+    /// Whether its node reports that it is unready because it leaves, so that a load balancer avoids it.
+    pub is_departing: bool,
     /// The simulated time at which the node finishes its current input.
     pub busy_until_us: u64,
     /// The events that arrived while it was busy.
@@ -97,6 +99,7 @@ impl Machine {
             book: AddressBook::default(),
             clock,
             frozen_until_us: 0,
+            is_departing: false,
             busy_until_us: 0,
             waiting: VecDeque::new(),
             wake_us: None,

@@ -91,7 +91,18 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     )?;
     if is_batch {
         writeln!(out, "operations checked in runs with faults: {}%", coverage.checked_percent())?;
+        writeln!(
+            out,
+            "commits that warned of a loss: {}, of which {} lost no write",
+            coverage.times("commit warned of a loss"),
+            coverage.times("commit warned needlessly")
+        )?;
+        writeln!(out, "{}", coverage.latencies)?;
         write!(out, "{}", coverage.pairs)?;
+        if coverage.latencies.miss_objective() {
+            writeln!(out, "VIOLATION: fewer than 99.9% of those took at most 300 ms")?;
+            violations += 1;
+        }
     }
     let missing = coverage.missing();
     if is_batch && cli.presets.are_open() && cli.mutant.is_none() && !missing.is_empty() {

@@ -16,6 +16,8 @@ pub(crate) struct Version {
     pub(crate) hash: u128,
     /// The operation that is running in this version.
     pub(crate) operation: Option<OperationId>,
+    /// When the first node adopted it.
+    pub(crate) at_us: u64,
 }
 
 /// A write that W owners have acknowledged as synced.
@@ -34,8 +36,6 @@ pub(crate) struct Acknowledged {
 /// microseconds.
 #[derive(Debug, Default)]
 pub struct Registry {
-    /// The partitions for which some node has raised `data-loss`.
-    pub(crate) reported_losses: BTreeSet<PartitionId>,
     pub(crate) versions: BTreeMap<VersionId, Version>,
     pub(crate) newest: Option<Arc<ClusterMetadata>>,
     /// Every version in the order of its adoption.

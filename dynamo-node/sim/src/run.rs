@@ -42,6 +42,7 @@ use crate::scanner::Scanner;
 use crate::trace::Trace;
 use crate::typed::Command;
 use crate::workload::Workload;
+use crate::world::exemptions::upgrades;
 use crate::world::{StepResult, World};
 
 /// How many times the disks are polled before convergence fails.
@@ -186,6 +187,9 @@ impl Run {
             self.converge()?;
         }
         self.world.collect_counters();
+        if let Some(message) = self.world.unreported_loss() {
+            self.violations.push(self.violation(Check::LossReported, message));
+        }
         self.check_histories();
         Ok(())
     }
@@ -241,10 +245,9 @@ impl Run {
             self.world.start(position);
         }
         self.workload.wake_all(&mut self.world);
-        // Older releases order writes by their clocks alone.
         let setup = &self.options.setup;
         let has_majorities = !setup.changes_replicas() || setup.has_majority_quorums();
-        if self.options.is_thorough && !setup.predates_consensus() && has_majorities {
+        if self.options.is_thorough && !upgrades::orders_by_clocks_alone(setup) && has_majorities {
             self.commands.start(&mut self.world, if self.options.client_workload.races { 6 } else { 2 });
         }
         if self.options.is_thorough {

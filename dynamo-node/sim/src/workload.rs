@@ -30,6 +30,7 @@ use crate::history::{
 };
 use crate::mutant::Mutant;
 use crate::setup::{LWW, SIBLINGS, TUNED};
+use crate::world::exemptions::fallbacks;
 use crate::world::{Access, World};
 
 /// Per key, a client keeps its newest contexts and its `FIRST_MAX` oldest, so that some are used long after
@@ -189,8 +190,7 @@ impl Workload {
         let site = self.site_of(world, client);
         let (number, verb) = match &job.action {
             ClientAction::Read { is_final } => {
-                let has_no_fallback = world.machines.len() == 3 && world.setup.quorum.n() >= 3;
-                let owners_only = job.strict == Some(true) || has_no_fallback;
+                let owners_only = fallbacks::are_excluded(world, job.strict);
                 let read = self.history.begin_read(Read {
                     site,
                     at_us: world.now_us,
@@ -406,6 +406,7 @@ impl Workload {
                     let row = Row::new(test_key.bucket, test_key.key.clone());
                     let dots = world.observer.dots.get(&operation.request.id).cloned().unwrap_or_default();
                     let began_us = operation.deadline_us - operation.job.timeout_ms * 1_000;
+                    world.note_durable_write(&row, &dots, written.replicas);
                     world.acknowledged(operation.at, row, dots, owners, began_us);
                 }
                 self.history.end_write(world.now_us, write, asked.outcome(world, &written));
@@ -425,7 +426,7 @@ impl Workload {
     pub fn settle(&mut self, world: &World) {
         for test_key in &mut self.history.test_keys {
             let row = Row::new(test_key.bucket, test_key.key.clone());
-            test_key.was_truncated = world.truncated_rows.contains(&row);
+            test_key.was_truncated = world.is_truncated(&row);
             test_key.dropped_request_ids = world.overflowed_rows.contains(&row);
         }
         for write_entry in &mut self.history.writes {

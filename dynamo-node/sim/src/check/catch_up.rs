@@ -18,6 +18,8 @@ pub struct Claim<'a> {
     pub lost_data: bool,
     /// The peers whose data, as of this node's start, it holds in full.
     pub sources: &'a [NodeId],
+    /// The members that were declared lost. Writes that only they held were given up.
+    pub lost: &'a [NodeId],
     /// The owners when it started.
     pub at_start: Owners<'a>,
     /// The owners in the ring. During a handover they are the old ones, of which writes still need W.
@@ -32,12 +34,17 @@ impl Claim<'_> {
         let sources =
             |owners: Owners<'_>| owners.nodes.iter().filter(|node| self.sources.contains(node)).count();
         let spare = |owners: Owners<'_>| owners.nodes.len() - owners.w;
+        let has_all_survivors = |owners: Owners<'_>| {
+            let mut others = owners.nodes.iter().filter(|&&node| node != self.node);
+            others.all(|node| self.sources.contains(node) || self.lost.contains(node))
+        };
         let is_enough = |owners: Owners<'_>| {
             let needed = (spare(owners) + usize::from(self.lost_data)).min(owners.nodes.len() - 1);
-            owners.nodes.contains(&self.node) && sources(owners) >= needed
+            owners.nodes.contains(&self.node) && (sources(owners) >= needed || has_all_survivors(owners))
         };
         // A partition that it has gained since its start comes from N-W+1 old owners (rule P14).
-        let is_transferred = sources(self.at_start) > spare(self.at_start);
+        let is_transferred =
+            sources(self.at_start) > spare(self.at_start) || has_all_survivors(self.at_start);
         // A move may have advanced or ended while the node was catching up in other partitions.
         is_transferred || [self.at_start, self.in_ring, self.readers].into_iter().any(is_enough)
     }

@@ -9,9 +9,10 @@ use shared::level::Durability;
 
 use super::past::{CausalPasts, Removals};
 use super::session::Sessions;
-use super::{Check, CheckReport, RunConditions, StoredWrite, Violation};
+use super::{Check, CheckReport, RunConditions, Skew, StoredWrite, Violation};
 use crate::history::{ClientEvent, History, Read, WriteEntry, WriteId, WriteOutcome};
 use crate::set::Set;
+use crate::world::exemptions::{duplicates, lost_copies};
 
 /// The acknowledged writes at some time, and the writes that they superseded.
 #[derive(Debug, Default, Clone)]
@@ -33,6 +34,7 @@ type CheckResult = Result<(), (Check, String)>;
 pub(super) struct Checker<'a> {
     history: &'a History,
     conditions: RunConditions,
+    skew: &'a Skew,
     pasts: CausalPasts,
     gone: Removals,
     sessions: Sessions,
@@ -51,10 +53,11 @@ pub(super) struct Checker<'a> {
 }
 
 impl<'a> Checker<'a> {
-    pub(super) fn new(history: &'a History, conditions: RunConditions) -> Self {
+    pub(super) fn new(history: &'a History, conditions: RunConditions, skew: &'a Skew) -> Self {
         Self {
             history,
             conditions,
+            skew,
             pasts: CausalPasts::of(history),
             gone: Removals::of(history),
             sessions: Sessions::default(),
@@ -115,11 +118,9 @@ impl<'a> Checker<'a> {
             acknowledged.writes.insert(self.pasts.nth(write));
             acknowledged.superseded.union_with(self.pasts.before(write));
         };
-        let RunConditions { n, wiped, disks_wiped, restored, backup_us, quorum_min, .. } = self.conditions;
-        let [wiped, disks_wiped] = [wiped, disks_wiped].map(|most| most.min(write_entry.lost_copies));
-        // A normalised count of owners can exceed the copies that exist.
-        let has_owner_left = owners.min(replicas) > wiped;
-        let must_survive = has_owner_left || replicas > disks_wiped || write_entry.has_survived;
+        let RunConditions { n, restored, backup_us, quorum_min, .. } = self.conditions;
+        let lost_copies::Remains { wiped, has_owner_left, must_survive } =
+            lost_copies::remains(self.conditions, write_entry, replicas, owners);
         self.report.excused += usize::from(!must_survive);
         if has_owner_left && owners >= quorum_min {
             // A restore loses no write that predates the backup, so such a write needs no extra owner.
@@ -174,7 +175,7 @@ impl<'a> Checker<'a> {
         let before = if asks_all { self.sessions.before(read) } else { Vec::new() };
         let reader = format!("a read with r={}", read.r);
 
-        let mut results = vec![self.nothing_expired(read, &seen)];
+        let mut results = vec![self.nothing_expired(read, &seen, at_us)];
         results.push(self.stays_deleted(&seen, Some(&required.superseded), &reader));
         if read.is_final {
             let superseded =
@@ -228,22 +229,16 @@ impl<'a> Checker<'a> {
         Ok(seen)
     }
 
-    /// Whether a superseded write may legitimately reappear. A duplicate of it can have a later timestamp
-    /// under last-writer-wins (rule P5), or arrive after its request id was dropped (rule P3). The key's
-    /// clock can also be truncated (rule P6).
     fn may_return(&self, write: WriteId) -> bool {
         let write_entry = self.write_entry(write);
         let test_key = self.history.test_keys.get(write_entry.test_key);
-        let was_truncated = test_key.is_some_and(|test_key| test_key.was_truncated);
-        let goes_by_stamps = test_key.is_some_and(|test_key| !test_key.keeps_siblings);
-        let dropped_request_ids = test_key.is_some_and(|test_key| test_key.dropped_request_ids);
-        was_truncated || (write_entry.has_duplicates && (goes_by_stamps || dropped_request_ids))
+        test_key.is_some_and(|test_key| duplicates::may_return(test_key, write_entry))
     }
 
-    fn nothing_expired(&self, read: &Read, seen: &[WriteId]) -> CheckResult {
+    fn nothing_expired(&self, read: &Read, seen: &[WriteId], ended_us: u64) -> CheckResult {
         let is_expired = |write: &&WriteId| {
             let expires_us = self.write_entry(**write).expires_us;
-            !self.conditions.clocks_jumped && expires_us.is_some_and(|expires_us| expires_us < read.at_us)
+            expires_us.is_some_and(|expires_us| self.skew.has_expired(expires_us, read.at_us, ended_us))
         };
         let Some(&expired) = seen.iter().find(is_expired) else { return Ok(()) };
         Err((Check::Expiry, format!("{} was read after it had expired", self.describe(expired))))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::linearizable::{self, Action, Condition, Operation, Outcome};
 use super::sequential::{Change, Observation, Stored, contradiction};
-use super::{Check, Violation};
+use super::{Check, Skew, Violation};
 use crate::conditional::{BucketKind, Entry, KeyHistory, Usage};
 use crate::coverage::Coverage;
 use crate::world::RowLosses;
@@ -22,6 +22,7 @@ pub(crate) struct Limits<'a> {
     pub(crate) losses: &'a RowLosses,
     /// When a clock jumped, or keys changed owners among clocks that disagree.
     pub(crate) clock_changes_us: &'a [u64],
+    pub(crate) skew: &'a Skew,
     /// Whether the record dropped clock entries or request ids, so that a replaced plain write may return.
     pub(crate) is_truncated: bool,
 }
@@ -36,7 +37,7 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, coverage: &mut Co
     let mut entries = until(&history.entries, end_us);
     // While a copy is missing, a plain request may miss an earlier write.
     for entry in entries.iter_mut().filter(|entry| is_mixed && is_answered(entry)) {
-        if limits.losses.overlap(entry.operation.began, entry.operation.ended) {
+        if limits.losses.may_hide_writes(entry.operation.began, entry.operation.ended) {
             (entry.operation.outcome, entry.values, entry.seen) = (Outcome::Unknown, None, None);
         }
     }
@@ -45,9 +46,8 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, coverage: &mut Co
     coverage.add_operations(all, checked);
     entries.iter().for_each(|entry| coverage.count(coverage_label(history, entry)));
     let mut findings = vec![(Check::UniqueVersions, repeated_version(&entries))];
-    if limits.clock_changes_us.is_empty() {
-        findings.push((Check::Expiry, outlived_ttl(&entries)));
-    } else if history.usage == Usage::Lease {
+    findings.push((Check::Expiry, outlived_ttl(&entries, limits.skew)));
+    if !limits.clock_changes_us.is_empty() && history.usage == Usage::Lease {
         coverage.count("lease checked with skewed clocks");
     }
     let expiries: Vec<Entry> = entries.iter().filter_map(|entry| expiry(entry, limits)).collect();
@@ -122,7 +122,7 @@ fn expiry(entry: &Entry, limits: &Limits<'_>) -> Option<Entry> {
     may_have_written(entry).then(|| Entry { operation, values: None, ..entry.clone() })
 }
 
-fn outlived_ttl(entries: &[Entry]) -> Finding {
+fn outlived_ttl(entries: &[Entry], skew: &Skew) -> Finding {
     entries.iter().find_map(|write| {
         let Operation { ended, action: Action::Set(value), outcome: Outcome::Applied, .. } = write.operation
         else {
@@ -130,7 +130,9 @@ fn outlived_ttl(entries: &[Entry]) -> Finding {
         };
         let due_us = ended + write.ttl_ms? * 1_000 + ROUNDING_US;
         // A plain read also needs its client's clock to agree (rule P5).
-        let mut later = entries.iter().filter(|read| read.operation.began > due_us && !read.is_plain);
+        let mut later = entries.iter().filter(|read| {
+            !read.is_plain && skew.has_expired(due_us, read.operation.began, read.operation.ended)
+        });
         let read = later.find(|read| read.values == Some(vec![value]))?.operation;
         Some((read.ended, format!("{read:?} found a value that had expired by {due_us}")))
     })

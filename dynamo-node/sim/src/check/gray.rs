@@ -3,15 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::Check;
+use crate::coverage::{Latencies, Tally};
 use crate::gateway::{Gateways, Kind, Sent, TIMEOUT_US, examples};
 use crate::gray::{ONSET_US, Profile};
 use crate::setup::LWW;
 use crate::world::World;
-
-const OBJECTIVE_US: u64 = 300_000;
-
-/// Updates that begin this soon after the fault, or are running when it begins, may wait or fail.
-const DETECTION_US: u64 = 5_000_000;
+use crate::world::exemptions::detection::{self, LATENCY_MAX_US, OBJECTIVE_US};
 
 /// How often a node may go back to the impaired one: every 10 s of the longest fault, and after it.
 const RETURNS_MAX: usize = 3;
@@ -32,14 +29,8 @@ impl<'a> Observed<'a> {
 
     pub(crate) fn violations(&self) -> Vec<(Check, String)> {
         let found = [
-            (Check::PlainLatency, self.missed_objective(|sent| sent.kind.is_plain())),
-            (
-                Check::UpdateLatency,
-                self.missed_objective(|sent| {
-                    !sent.kind.is_plain()
-                        && !(ONSET_US - OBJECTIVE_US..ONSET_US + DETECTION_US).contains(&sent.at_us)
-                }),
-            ),
+            (Check::PlainLatency, self.too_slow(is_plain)),
+            (Check::UpdateLatency, self.too_slow(is_judged_update)),
             (Check::Deadline, self.late_write()),
             (Check::Flapping, (0..self.world.machines.len()).find_map(|machine| self.flapping(machine))),
         ];
@@ -58,15 +49,28 @@ impl<'a> Observed<'a> {
             .map(|sent| sent.describe(self.world, ONSET_US))
     }
 
-    fn missed_objective(&self, counts: fn(&Sent) -> bool) -> Option<String> {
-        let counted = || self.requests.iter().copied().filter(|sent| counts(sent));
-        let (slow, failed): (Vec<_>, Vec<_>) =
-            counted().filter(|sent| !sent.is_served_within(OBJECTIVE_US)).partition(|sent| sent.is_served());
-        // Healthy periods earn no allowance.
-        let total = counted().filter(|sent| (ONSET_US..self.profile.healed_us).contains(&sent.at_us)).count();
-        (!failed.is_empty() || slow.len() > total / 1_000).then(|| {
+    /// What the batch needs to judge the objective.
+    pub(crate) fn latencies(&self) -> Latencies {
+        let tally = |counts: fn(&Sent) -> bool| {
+            let counted = || self.requests.iter().filter(|sent| counts(sent));
+            // Healthy periods earn no allowance.
+            let requests = counted().filter(|sent| (ONSET_US..self.profile.healed_us).contains(&sent.at_us));
+            let slow = counted().filter(|sent| !sent.is_served_within(OBJECTIVE_US));
+            Tally { requests: requests.count() as u64, slow: slow.count() as u64 }
+        };
+        Latencies { plain: tally(is_plain), updates: tally(is_judged_update) }
+    }
+
+    fn too_slow(&self, counts: fn(&Sent) -> bool) -> Option<String> {
+        let missed = self
+            .requests
+            .iter()
+            .copied()
+            .filter(|sent| counts(sent) && !sent.is_served_within(LATENCY_MAX_US));
+        let (slow, failed): (Vec<_>, Vec<_>) = missed.partition(|sent| sent.is_served());
+        (!failed.is_empty() || !slow.is_empty()).then(|| {
             let lines = [&failed, &slow].map(|requests| examples(requests, self.world, ONSET_US)).concat();
-            format!("{} failed and {} slow of {total}{lines}", failed.len(), slow.len())
+            format!("{} failed, and {} took over a second{lines}", failed.len(), slow.len())
         })
     }
 
@@ -121,4 +125,12 @@ impl<'a> Observed<'a> {
                 && self.world.owners_of(&sent.row).next() == Some(self.profile.victim)
         })
     }
+}
+
+fn is_plain(sent: &Sent) -> bool {
+    sent.kind.is_plain()
+}
+
+fn is_judged_update(sent: &Sent) -> bool {
+    !sent.kind.is_plain() && !detection::may_delay_update(sent.at_us)
 }

@@ -18,6 +18,7 @@ pub(crate) mod typed;
 use std::fmt;
 
 use crate::history::{History, WriteId};
+pub use crate::world::exemptions::clocks::Skew;
 
 /// A property that the simulator checks. Violation reports print these names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -126,6 +127,10 @@ pub enum Check {
     RingRests,
     /// After any nodes are lost, the advised commands remove them, whatever operation was running.
     WayOut,
+    /// A commit that loses an acknowledged write has warned of it.
+    Warned,
+    /// A partition that has lost every replica is reported as `data-loss`.
+    LossReported,
     /// Plain writes succeed while nodes are gone for good, also during a ring change.
     Writable,
     /// During a burst, writes succeed or are refused at once, and small requests are not delayed. Service is normal soon
@@ -133,7 +138,7 @@ pub enum Check {
     Recovery,
     /// Of writes that arrive together, each succeeds or is refused, and a fair number succeed.
     Admission,
-    /// Beside one impaired node, no get or put fails, and 99.9% take at most 300 ms.
+    /// Beside one impaired node, no get or put fails or takes over a second. In a batch, 99.9% take at most 300 ms.
     PlainLatency,
     /// The same for updates, from 5 s after the fault began.
     UpdateLatency,
@@ -174,7 +179,7 @@ impl fmt::Display for Violation {
 /// The faults and settings that a history's checks must allow for.
 #[derive(Debug, Clone, Copy)]
 pub struct RunConditions {
-    /// The normalised N; see `world::quorums`.
+    /// The normalised N; see `world::exemptions::low_quorums`.
     pub n: u8,
     /// The most owners of one key that lost data to a wipe, a restore or corruption.
     pub wiped: u8,
@@ -188,8 +193,6 @@ pub struct RunConditions {
     /// The smallest R and W that are guaranteed to overlap: the cluster's own if the ring changes,
     /// otherwise 1.
     pub quorum_min: u8,
-    /// Whether wall clocks jumped, which makes expiry times unpredictable.
-    pub clocks_jumped: bool,
 }
 
 /// A write that is still on a disk when the run ends, whether or not it was read.
@@ -226,6 +229,6 @@ impl CheckReport {
 }
 
 /// Checks a history, and the writes that remain on disk.
-pub fn check(history: &History, conditions: RunConditions, left: &[StoredWrite]) -> CheckReport {
-    checker::Checker::new(history, conditions).run(left)
+pub fn check(history: &History, conditions: RunConditions, skew: &Skew, left: &[StoredWrite]) -> CheckReport {
+    checker::Checker::new(history, conditions, skew).run(left)
 }

@@ -58,7 +58,7 @@ pub enum Class {
     Gray,
     /// Many large writes arrive at one gateway.
     Burst,
-    /// Any set of members is destroyed, once in a run. `run::disaster` chooses it.
+    /// Any set of members is destroyed, and others may lose data, once in a run. `run::disaster` chooses it.
     Disaster,
 }
 

@@ -143,6 +143,7 @@ impl Schedule {
         let Some(Scheduled { for_us, what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("begins: {what:?} for {} ms", for_us / 1_000));
         world.had_faults = true;
+        world.first_fault_us.get_or_insert(world.now_us);
         self.active.extend((!matches!(what, Fault::BackUp(_))).then_some(number));
         match what {
             Fault::Gray(profile) => {
@@ -187,7 +188,7 @@ impl Schedule {
             Fault::Freeze(machine) => world.freeze(machine, for_us),
             Fault::ClockJump(machine, by_ms) => {
                 world.jump_clock(machine, by_ms);
-                world.exemptions.clock_changes_us.push(world.now_us);
+                world.clock_errors.changes_us.push(world.now_us);
                 world.coverage.count("clock jumped");
             }
             Fault::Drain(machine) => drain(world, machine, true),
@@ -251,7 +252,8 @@ fn drain(world: &mut World, machine: usize, drain: bool) {
     world.ask(machine, |call| Input::Command(call, author, Command::Drain { drain }));
 }
 
-fn corrupt(world: &mut World, machine: usize) {
+/// Makes half of the rows unreadable that a machine has or owns.
+pub(crate) fn corrupt(world: &mut World, machine: usize) {
     world.note_disruption();
     // The lookup of a row that it has yet to receive can fail too.
     let (state, own) = (world.current_state(), world.machine(machine));

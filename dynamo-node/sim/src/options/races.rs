@@ -16,6 +16,7 @@ impl Options {
             shards: ShardCount::up_to(rng.pick(&[1, 2, 8])),
             lean_from_gets_per_second: rng.pick(&[0, 50]),
             repair_interval_ms: 2_000,
+            departure_ms: 1_000,
             // The short timeouts of other runs would take a busy node for a failed one.
             ..Config::default()
         };

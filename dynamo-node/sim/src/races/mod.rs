@@ -170,7 +170,8 @@ impl Clients {
             None => Command::Get,
         };
         let mut machines = world.members_in(0);
-        machines.retain(|&at| Some(at) != self.closed && serves(world, at));
+        machines
+            .retain(|&at| Some(at) != self.closed && serves(world, at) && !world.machine(at).is_departing);
         let machine = world.rng.pick(&machines);
         // The model must know when a TTL starts.
         let is_skewed = matches!(command, Command::Put { ttl_ms: None, .. });

@@ -20,6 +20,7 @@ use crate::event::Alarm;
 use crate::fault::{Class, Fault, Scheduled};
 use crate::machine::name;
 use crate::setup::LINEARIZABLE_NAME;
+use crate::world::exemptions::upgrades;
 
 /// How often an update is sent before its key counts as unavailable, and how long each attempt may take.
 pub(super) const PROBES_MAX: usize = 3;
@@ -198,14 +199,16 @@ impl Run {
             let limits = Limits {
                 void_us: world.void_us(&row),
                 losses: world.losses_of(&row),
-                // Older releases order writes by their clocks alone.
-                plain_void_us: if world.setup.predates_consensus() && key.bucket == BucketKind::Lww {
+                skew: world.skew(),
+                plain_void_us: if upgrades::orders_by_clocks_alone(&world.setup)
+                    && key.bucket == BucketKind::Lww
+                {
                     0
                 } else {
                     world.beyond_repair_us(&row)
                 },
-                clock_changes_us: &world.exemptions.clock_changes_us,
-                is_truncated: world.truncated_rows.contains(&row) || world.overflowed_rows.contains(&row),
+                clock_changes_us: &world.clock_errors.changes_us,
+                is_truncated: world.may_forget_replaced_writes(&row),
             };
             self.violations.extend(check(key, &limits, &mut coverage));
         }

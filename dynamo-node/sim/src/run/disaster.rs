@@ -1,6 +1,7 @@
 //! Faults that never heal: members are destroyed, and plain writes must still succeed.
 
-use dynamo_core::state::Status;
+use std::collections::BTreeSet;
+
 use shared::wire::cluster::Phase;
 
 use super::Run;
@@ -9,7 +10,9 @@ use crate::check::{Check, Violation};
 use crate::client_workload::{ClientAction, Job};
 use crate::disk::Stop;
 use crate::event::Alarm;
-use crate::world::{World, quorum_of};
+use crate::fault::corrupt;
+use crate::world::World;
+use crate::world::exemptions::moving_nodes::{has_write_quorum, staying};
 
 impl Run {
     /// Destroys a member if enough others remain. A later call revives it once it has been declared lost.
@@ -37,10 +40,17 @@ impl Run {
         world.alarm(in_us, Alarm::Loss);
     }
 
-    /// Destroys a zone, a site or a few members, whatever the ring is doing. The administrators then only recover.
+    /// Destroys a zone, a site or a few members, whatever the ring is doing, and may damage the disks of others. The
+    /// administrators then only recover.
     pub(super) fn strike(&mut self) {
         let world = &mut self.world;
-        let (members, zone) = (world.members(), world.rng.index(world.setup.zones));
+        let members = world.members();
+        if members.iter().all(|&at| world.machine(at).copy.is_none()) {
+            members.into_iter().for_each(|at| world.back_up(at));
+            let in_us = world.rng.pick(&[10_000, 300_000, 1_500_000]);
+            return world.alarm(in_us, Alarm::Disaster);
+        }
+        let zone = world.rng.index(world.setup.zones);
         let mut lost = world.members_in_zone(zone);
         if lost.is_empty() || world.rng.chance(600) {
             lost = (0..world.rng.between(1, 3)).map(|_| world.rng.pick(&members)).collect();
@@ -48,13 +58,18 @@ impl Run {
         let is_too_calm = world.current_state().transition.as_ref().is_none_or(|change| {
             !change.moves.is_empty() && change.moves.values().all(|one| one.phase == Phase::Old)
         });
-        if !is_recoverable(world, &lost) || (is_too_calm && world.rng.chance(990)) {
+        let others: Vec<usize> = members.iter().copied().filter(|at| !lost.contains(at)).collect();
+        let count = if others.is_empty() { 0 } else { world.rng.pick(&[0, 1, 1, 2]) };
+        let damaged: BTreeSet<usize> = (0..count).map(|_| world.rng.pick(&others)).collect();
+        let victims: Vec<usize> = lost.iter().chain(&damaged).copied().collect();
+        if !is_recoverable(world, &victims) || (is_too_calm && world.rng.chance(990)) {
             return world.alarm(10_000, Alarm::Disaster);
         }
         world
             .coverage
             .add("members destroyed during a ring change", world.current_state().transition.is_some().into());
         lost.into_iter().for_each(|at| world.destroy(at));
+        damaged.into_iter().for_each(|at| damage(world, at));
         world.note_survivors();
         self.administrators.iter_mut().for_each(Administrators::start_cleanup);
         self.had_disaster = true;
@@ -103,33 +118,23 @@ impl Run {
     }
 }
 
-/// The members of the first site that stay, however the running operation ends.
-fn staying(world: &World, gone: &[usize]) -> Vec<usize> {
-    let status =
-        |at: usize| world.current_state().members.get(&world.machine(at).me.node).map(|member| member.status);
-    world
-        .members_in(0)
-        .into_iter()
-        .filter(|at| !gone.contains(at) && status(*at) == Some(Status::Active))
-        .collect()
-}
-
-fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
-    let state = world.current_state();
-    let mut left: Vec<_> = staying(world, gone).into_iter().map(|at| world.machine(at).me.node).collect();
-    // Fallbacks are found along the ring, and a new owner does not coordinate (X1).
-    left.retain(|node| state.ring.lists().iter().any(|list| list.contains(node)));
-    let has_coordinators =
-        state.partitions.iter().map(|partition| state.placed(partition)).all(|placed| {
-            left.iter().any(|node| placed.readers().contains(node) || !placed.is_holder(*node))
-        });
-    let of_buckets = state.buckets.values().filter_map(|bucket| bucket.w);
-    has_coordinators
-        && world
-            .lists()
-            .map(|list| quorum_of(state, list).w())
-            .chain(of_buckets)
-            .all(|w| usize::from(w) <= left.len())
+/// Wipes, restores or corrupts the disk of a member that survives a disaster.
+fn damage(world: &mut World, machine: usize) {
+    let way = world.rng.below(3);
+    if way == 0 {
+        world.coverage.count("disk corrupted in a disaster");
+        return corrupt(world, machine);
+    }
+    world.stop(machine, Stop::PowerLost);
+    if way == 1 && world.machine(machine).copy.is_some() {
+        world.coverage.count("disk restored in a disaster");
+        world.restore(machine);
+    } else {
+        world.coverage.count("disk wiped in a disaster");
+        world.wipe(machine);
+    }
+    let away_us = world.rng.pick(&[10_000, 500_000, 3_000_000]);
+    world.alarm(away_us, Alarm::Restart(machine));
 }
 
 /// Whether the first site, where the final checks run, keeps a member. Its metadata may be outdated.

@@ -48,9 +48,11 @@ impl Run {
         self.await_gateways()?;
         self.pause(self.world.late_until_us.saturating_sub(self.world.now_us))?;
         self.converge()?;
-        for (check, message) in Observed::new(&self.world, profile, &self.gateways).violations() {
+        let observed = Observed::new(&self.world, profile, &self.gateways);
+        for (check, message) in observed.violations() {
             self.violations.push(self.violation(check, message));
         }
+        self.world.coverage.latencies = observed.latencies();
         self.check_final_reads()?;
         self.world.collect_counters();
         self.check_histories();

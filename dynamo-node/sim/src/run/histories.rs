@@ -14,7 +14,8 @@ impl Run {
         self.check_conditional();
         self.check_typed();
         self.workload.settle(&self.world);
-        let report = check(&self.workload.history, self.conditions(), &self.stored_writes());
+        let report =
+            check(&self.workload.history, self.conditions(), self.world.skew(), &self.stored_writes());
         self.world.coverage.add("read checked against acknowledged writes", report.reads_checked);
         self.world.coverage.add("read held against what its client had seen", report.sessions_checked);
         self.world.coverage.add("listing checked for a live key", report.live_keys_checked);
@@ -44,7 +45,6 @@ impl Run {
             restored: u8::from(restored > 0),
             backup_us: backup_us.unwrap_or(0),
             quorum_min: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },
-            clocks_jumped: !self.world.exemptions.clock_changes_us.is_empty(),
         }
     }
 

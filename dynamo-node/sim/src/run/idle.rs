@@ -78,9 +78,8 @@ impl Run {
         // If all owners' clocks agree that it has expired, purging it is correct.
         let owners =
             self.workload.history.test_keys.get(test_key).map(|test_key| owners(&self.world, test_key));
-        let mut owners =
-            members.iter().filter(|&&member| owners.is_some_and(|owners| owners.contains(member)));
-        let is_excused = owners.all(|&owner| self.world.machine(owner).clock.wall_offset_ms > HOUR_MS / 2);
+        let owners = members.iter().filter(|&&member| owners.is_some_and(|owners| owners.contains(member)));
+        let is_excused = self.world.are_all_ahead(owners.copied());
         let write = self.workload.history.writes.len();
         let ttl_ms = Some(HOUR_MS.unsigned_abs());
         let action =

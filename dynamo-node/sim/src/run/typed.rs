@@ -118,7 +118,9 @@ impl Run {
                         .iter()
                         .all(|known| known.state.merges_across_sites(key.row.bucket())),
                 void_us: world.void_us(&key.row),
-                clock_jumped_us: world.exemptions.clock_changes_us.first().copied().unwrap_or(u64::MAX),
+                clock_jumped_us: world.skew().unbounded_from_us(),
+                skew_ms: world.skew().ms_at(world.skew().unbounded_from_us().saturating_sub(1)),
+                first_fault_us: world.first_fault_us.unwrap_or(u64::MAX),
             };
             self.violations.extend(check(key, &limits, &mut self.world.coverage));
         }

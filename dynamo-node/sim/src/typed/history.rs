@@ -118,6 +118,8 @@ pub(crate) struct Entry {
     /// Whether its coordinator may have had metadata with local conditions, or from before release 0.6.
     pub(crate) may_be_local: bool,
     pub(crate) may_predate_failover: bool,
+    /// Whether it may have had metadata without local conditions.
+    pub(crate) may_be_global: bool,
 }
 
 impl Entry {
@@ -131,6 +133,7 @@ impl Entry {
             response: Response::Unknown,
             is_final: false,
             may_be_local: false,
+            may_be_global: false,
             may_predate_failover: false,
         }
     }

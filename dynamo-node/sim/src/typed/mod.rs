@@ -289,6 +289,7 @@ impl Clients {
         let known = world.registry.states.iter().map(|known| &known.state).chain([world.current_state()]);
         for state in known.filter(|state| state.version >= sending.oldest_version) {
             entry.may_be_local |= state.has_local_conditions(row.bucket());
+            entry.may_be_global |= !state.has_local_conditions(row.bucket());
             entry.may_predate_failover |= !state.protocol.supports(Feature::SiteFailover);
         }
         if !matches!(entry.response, Response::Unknown) {

@@ -62,13 +62,13 @@ impl World {
             return;
         };
         let state = &metadata.state;
-        let is_lost = |other| self.machine(other).is_destroyed && state.is_lost(self.machine(other).me.node);
+        let lost = self.machines.iter().filter(|other| other.is_destroyed && state.is_lost(other.me.node));
+        let lost: Vec<NodeId> = lost.map(|other| other.me.node).collect();
         let wrong = state.served_by(machine.me.node).find(|&partition| {
             let held = machine
                 .peer_snapshots
                 .iter()
-                // Writes that only lost members hold were given up.
-                .filter(|(other, held)| self.holds_all_of(position, partition, held) || is_lost(*other));
+                .filter(|(_, held)| self.holds_all_of(position, partition, held));
             let sources: Vec<NodeId> = held.map(|(other, _)| self.machine(*other).me.node).collect();
             let lists = [
                 machine.ring_at_start.as_ref().unwrap_or(&state.ring).owners(partition),
@@ -82,6 +82,7 @@ impl World {
                 node: machine.me.node,
                 lost_data: machine.lacks_data,
                 sources: &sources,
+                lost: &lost,
                 at_start,
                 in_ring,
                 readers,
@@ -160,16 +161,9 @@ impl World {
         let partitions = self.metadata.state.partitions;
         let held = &self.machine(position).disk.live.objects;
         let of_partition = snapshot.iter().filter(|(row, _)| partitions.of(row.token()) == partition);
-        let Machine { started_us, lacks_data, .. } = *self.machine(position);
-        // A node that rebuilds has no excuse for a row that only it has lost.
-        let is_excused = |row| {
-            let losses = self.losses_of(row);
-            self.truncated_rows.contains(row)
-                || losses.machines_since(started_us).any(|at| at != position || !lacks_data)
-        };
-        of_partition
-            .into_iter()
-            .all(|(row, clock)| self.has_seen(held.get(row), row, clock) || is_excused(row))
+        of_partition.into_iter().all(|(row, clock)| {
+            self.has_seen(held.get(row), row, clock) || self.may_lack_after_catch_up(position, row)
+        })
     }
 
     /// Whether a record covers a clock, ignoring purged writes.

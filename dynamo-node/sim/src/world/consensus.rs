@@ -201,8 +201,8 @@ impl World {
             state.partitions.iter().filter(|&partition| state.placed(partition).epoch == state.version)
         {
             self.alarm(0, Alarm::Aim(partition));
-            if self.exemptions.clock_changes_us.last().is_some_and(|&last_us| last_us < self.now_us) {
-                self.exemptions.clock_changes_us.push(self.now_us);
+            if self.clock_errors.changes_us.last().is_some_and(|&last_us| last_us < self.now_us) {
+                self.clock_errors.changes_us.push(self.now_us);
             }
         }
     }

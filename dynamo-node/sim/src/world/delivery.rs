@@ -82,12 +82,8 @@ impl World {
             self.report_backlogs(from);
             return self.enqueue(from, to, &envelope.body, (protocol, bytes));
         }
-        // An update must be safe however late it arrives.
         let is_update = matches!(&envelope.body, Body::Forward { request, .. } if matches!(request.verb, Verb::Update(_)));
-        let latest_us = match envelope.body {
-            Body::Forward { .. } if !is_update => self.now_us + self.setup.forward_max_us,
-            _ => u64::MAX,
-        };
+        let latest_us = self.latest_arrival_us(&envelope.body);
         let Impairment { delay_us, loss_per_mille, is_cut, .. } = self.streams.impairment(from, to);
         let is_dropped = is_cut || (loss_per_mille > 0 && self.rng.chance(loss_per_mille));
         if is_dropped || (self.network.loses_records && records(&envelope.body) > 0) {

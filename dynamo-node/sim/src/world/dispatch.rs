@@ -1,6 +1,6 @@
 //! Feeds inputs to a node and executes its effects.
 
-use dynamo_core::effect::{Effect, Effects, Notice, Reply};
+use dynamo_core::effect::{Departure, Effect, Effects, Notice, Reply};
 use dynamo_core::input::Input;
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::store::Outcome;
@@ -214,7 +214,10 @@ impl World {
             &Notice::Liveness { node, liveness } => self.note_liveness(position, node, liveness),
             Notice::Bug(what) => self.report_contract_violation(position, what),
             Notice::Adopted { .. } => self.adopt_addresses(position),
-            Notice::Unrecovered(partitions) => self.registry.reported_losses.extend(partitions),
+            Notice::Unrecovered(partitions) => self.note_reported_loss(partitions),
+            &Notice::Departure(stage) => {
+                self.machine_mut(position).is_departing = stage != Departure::Staying
+            }
             Notice::CaughtUp => self.check_caught_up(position),
             _ => {}
         }

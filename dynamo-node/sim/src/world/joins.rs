@@ -99,6 +99,7 @@ impl World {
         let is_moving = state.placed(state.partitions.of(row.token())).next.is_some();
         let is_resizing = self.is_resizing(row.token());
         let is_void = self.void_us(row) <= self.now_us;
+        let is_truncated = self.is_truncated(row);
         let states = self.typed_states.entry(row.clone()).or_default();
         if states.contains(&record) {
             return;
@@ -106,9 +107,8 @@ impl World {
         self.coverage.add("typed record written during a move", is_moving.into());
         self.coverage.add("typed record written while N changed", is_resizing.into());
         // The laws do not cover truncated clocks, forgotten request ids, or dots that consensus has reused.
-        let is_exempt = self.truncated_rows.contains(row)
-            || self.overflowed_rows.contains(row)
-            || (is_void && record.votes.is_some());
+        let is_exempt =
+            is_truncated || self.overflowed_rows.contains(row) || (is_void && record.votes.is_some());
         let broken = states.front().zip(states.back()).filter(|_| !is_exempt).and_then(|(oldest, newest)| {
             let law = broken_law(&record, newest, oldest)?;
             Some(format!("{row:?}: merging is not {law} for {record:?}, {newest:?} and {oldest:?}"))

@@ -1,12 +1,10 @@
-//! Records which rows each disk has lost, and until when. The checks excuse only those rows, and only for that time.
+//! Records which rows each disk has lost, and until when. `exemptions` excuses only those rows, and only for that time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::MemoryStore;
-use dynamo_core::version::Dot;
-use shared::token::PartitionId;
 
 use super::World;
 use crate::machine::Machine;
@@ -50,6 +48,11 @@ impl RowLosses {
         u8::try_from(self.within(from_us, until_us).map(together).max().unwrap_or(0)).unwrap_or(u8::MAX)
     }
 
+    /// When each loss began.
+    pub(super) fn times(&self) -> impl Iterator<Item = u64> {
+        self.0.iter().map(|loss| loss.from_us)
+    }
+
     /// When the first loss began that lasted until `from_us` or later.
     pub(crate) fn first_since(&self, from_us: u64) -> u64 {
         self.within(from_us, u64::MAX).next().map_or(u64::MAX, |loss| loss.from_us)
@@ -60,31 +63,13 @@ impl RowLosses {
 pub(super) struct Losses {
     rows: BTreeMap<Row, RowLosses>,
     none: RowLosses,
-    unrepaired: BTreeSet<Row>,
+    pub(super) unrepaired: BTreeSet<Row>,
     next_comparison_us: u64,
 }
 
 impl World {
-    /// The partitions for which some node has raised `data-loss`.
-    pub fn reported_losses(&self) -> Vec<PartitionId> {
-        self.registry.reported_losses.iter().copied().collect()
-    }
-
     pub(crate) fn losses_of(&self, row: &Row) -> &RowLosses {
         self.losses.rows.get(row).unwrap_or(&self.losses.none)
-    }
-
-    /// Whether a machine has ever lost its copy of a row. An acknowledgement from before can arrive at any time.
-    pub(super) fn has_lost(&self, machine: usize, row: &Row) -> bool {
-        self.losses_of(row).machines_since(0).any(|at| at == machine)
-    }
-
-    /// When a row lost as many copies at once as a quorum writes. No repair brings such a write back.
-    pub(crate) fn beyond_repair_us(&self, row: &Row) -> u64 {
-        let (losses, n) = (self.losses_of(row), self.setup.smallest_factor());
-        let quorum = self.scale().w().min(self.setup.quorum.w()).min(n / 2 + 1);
-        let mut times = losses.0.iter().map(|loss| loss.from_us);
-        times.find(|&at_us| losses.copies(at_us, at_us) >= quorum).unwrap_or(u64::MAX)
     }
 
     pub(crate) fn note_lost(&mut self, machine: usize, rows: impl IntoIterator<Item = Row>) {
@@ -142,73 +127,5 @@ impl World {
             let mut hints = disk.live.hints.keys().filter_map(|&owner| disk.live.hinted(owner, row));
             !disk.live.damaged.contains(row) && hints.all(|hint| is_covered(&hint))
         })
-    }
-
-    /// Records what the members hold after a disaster. None of it may be lost.
-    pub fn note_survivors(&mut self) {
-        // The acknowledgement that deletes such a hint may be in flight (invariant H1).
-        let is_delivered = |owner, row: &Row, hint: &Record| {
-            self.position_of(owner)
-                .is_some_and(|at| self.machine(at).is_destroyed && self.has_synced(at, row, hint))
-        };
-        let mut surviving = Vec::new();
-        for at in self.members().into_iter().filter(|&at| !self.machine(at).is_destroyed) {
-            let rows = &self.machine(at).disk.durable;
-            let hints = rows.hints.iter().flat_map(|(&owner, hints)| {
-                let hints = hints.keys().filter_map(move |row| Some((row.clone(), rows.hinted(owner, row)?)));
-                hints.filter(move |(row, hint)| !is_delivered(owner, row, hint))
-            });
-            surviving.extend(
-                rows.objects
-                    .clone()
-                    .into_iter()
-                    .chain(hints)
-                    .map(|(row, record)| (at, row, record.clock.clone())),
-            );
-        }
-        // An old copy may already be being deleted, if all owners had its contents.
-        let state = self.current_state();
-        surviving.retain(|(at, row, clock)| {
-            let holders = state.placed(state.partitions.of(row.token())).holders();
-            let had = |other| {
-                self.machine(other)
-                    .disk
-                    .durable
-                    .objects
-                    .get(row)
-                    .is_some_and(|held| self.registry.descends(row, &held.clock, clock))
-            };
-            !holders
-                .into_iter()
-                .filter_map(|node| self.position_of(node))
-                .all(|other| other != *at && had(other))
-        });
-        self.registry.surviving = surviving;
-    }
-
-    /// Whether a survivor had one of these dots. A joiner may be dismissed while it is unreachable (rule P14).
-    pub fn has_survived(&self, row: &Row, dots: &[Dot]) -> bool {
-        self.registry.surviving.iter().filter(|(_, held, _)| held == row).any(|(at, _, clock)| {
-            let is_certain = *at < self.setup.nodes
-                || !self.registry.marked_down_us.contains_key(&self.machine(*at).me.node);
-            is_certain && !self.has_lost(*at, row) && dots.iter().any(|&dot| clock.contains(dot))
-        })
-    }
-
-    /// Whether every other disk has recovered its rows and its votes from any earlier loss.
-    pub(crate) fn can_spare_disk(&self, victim: usize) -> bool {
-        let is_recovered = |member: usize| {
-            let Machine { me, disk, was_wiped, .. } = self.machine(member);
-            let registered = self.current_state().storage_ids.get(&me.node);
-            let is_rebuilt = disk
-                .persisted
-                .as_ref()
-                .is_some_and(|own| !own.lacks_data && own.storage_id.as_ref() == registered);
-            !was_wiped || (is_rebuilt && !disk.is_known_copy && self.unaware_of_rollback() != Some(member))
-        };
-        let mut lacking =
-            self.losses.unrepaired.iter().flat_map(|row| self.losses_of(row).machines_since(self.now_us));
-        lacking.all(|machine| machine == victim)
-            && self.members().into_iter().all(|at| at == victim || is_recovered(at))
     }
 }

@@ -11,27 +11,26 @@ mod coordination;
 mod delivery;
 mod dispatch;
 mod distance;
-mod exemptions;
-mod expiry;
+pub(crate) mod exemptions;
 mod joins;
 mod lanes;
 mod lifecycle;
 mod losses;
 mod moments;
 mod outcomes;
-mod quorums;
 mod replication;
 mod ring_checks;
 mod sites;
 mod status_checks;
 mod storage;
 mod streams;
+mod warnings;
 mod zones;
 
 pub(crate) use addressing::AddressBook;
 pub(crate) use catch_up::Snapshot;
+pub(crate) use exemptions::low_quorums::{Access, quorum_of};
 pub(crate) use losses::RowLosses;
-pub(crate) use quorums::{Access, quorum_of};
 pub(crate) use streams::Impairment;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -140,8 +139,11 @@ pub struct World {
     consensus: BTreeMap<Row, consensus::Rounds>,
     /// The latest states of each row that has had a typed part.
     typed_states: BTreeMap<Row, VecDeque<Arc<Record>>>,
-    pub(crate) exemptions: exemptions::Exemptions,
-    expiries: expiry::Expiries,
+    voiding: exemptions::consensus::Voiding,
+    pub(crate) clock_errors: exemptions::clocks::ClockErrors,
+    /// When the first fault began.
+    pub(crate) first_fault_us: Option<u64>,
+    warnings: warnings::Warnings,
     /// Rows whose clocks were ever truncated, and so do not fully reflect causality.
     pub truncated_rows: BTreeSet<Row>,
     /// Rows that ever dropped a superseded request id.
@@ -214,8 +216,10 @@ impl World {
             is_upgraded: false,
             consensus: BTreeMap::new(),
             typed_states: BTreeMap::new(),
-            exemptions: exemptions::Exemptions::default(),
-            expiries: expiry::Expiries::default(),
+            voiding: exemptions::consensus::Voiding::default(),
+            clock_errors: exemptions::clocks::ClockErrors::default(),
+            first_fault_us: None,
+            warnings: warnings::Warnings::default(),
             truncated_rows: BTreeSet::new(),
             overflowed_rows: BTreeSet::new(),
             rerouted: BTreeSet::new(),

@@ -169,7 +169,7 @@ impl World {
         let operation = state.transition.as_ref().map(|transition| transition.operation);
         self.trace.line(self.now_us, None, || describe(state));
         self.check_single_operation(state);
-        self.registry.versions.insert(state.version_id(), Version { hash, operation });
+        self.registry.versions.insert(state.version_id(), Version { hash, operation, at_us: self.now_us });
         if let Some(operation) = operation {
             self.registry.begun.entry(operation).or_insert(self.now_us);
         }
@@ -183,6 +183,7 @@ impl World {
             // The versions that only destroyed members had are gone, along with the removals in them.
             self.registry.former.retain(|&node| state.is_lost(node));
         }
+        self.check_loss_warning(state);
         self.check_no_rejoin(state);
         self.check_handovers(state);
         self.note_moves(state);
@@ -409,16 +410,6 @@ impl World {
         }
     }
 
-    /// Whether a loss or a truncated clock explains why a disk lacks a write.
-    fn is_excused(&self, Acknowledged { row, began_us, at_us, .. }: &Acknowledged) -> bool {
-        let losses = self.losses_of(row);
-        // These checks still see the rows of a destroyed disk, and those that cannot be read.
-        losses.machines_since(self.now_us).any(|at| self.machine(at).was_wiped)
-            || losses.overlap(*began_us, *at_us)
-            || self.beyond_repair_us(row) <= self.now_us
-            || self.truncated_rows.contains(row)
-    }
-
     fn has(&self, position: usize, write: &Acknowledged) -> bool {
         let held = self.machine(position).disk.durable.objects.get(&write.row);
         let has = |&dot: &Dot| {
@@ -435,14 +426,20 @@ impl World {
         let node = self.machine(position).node.as_ref();
         let Some(metadata) = node.and_then(|node| node.metadata()).map(Arc::clone) else { return };
         self.coverage.count("old copy given up");
-        let owners = metadata.state.placed(partition).readers();
+        let placed = metadata.state.placed(partition);
+        let owners = placed.readers();
+        // The verification of an old copy starts over with each placement.
+        let versions = self.registry.versions.iter().filter(|(id, _)| id.version == placed.epoch);
+        let moved_us = versions.map(|(_, version)| version.at_us).min().unwrap_or(0);
         for at in owners.iter().filter_map(|&node| self.position_of(node)) {
             let owner = self.machine(at);
             if owner.was_lost {
                 continue;
             }
             let is_excused = |row| {
-                self.has_lost(at, row) || self.has_lost(position, row) || self.truncated_rows.contains(row)
+                self.has_lost_since(at, row, moved_us)
+                    || self.has_lost_since(position, row, moved_us)
+                    || self.is_truncated(row)
             };
             let lacking =
                 rows.iter().find(|(row, record)| !is_excused(row) && !self.has_synced(at, row, record));

@@ -32,6 +32,9 @@ impl World {
                 if let Some(mutant) = self.mutant {
                     mutant::storing(mutant, &mut op);
                 }
+                if matches!(op.kind, OpKind::DropCorrupt) {
+                    self.note_dropped_row(&op.row);
+                }
                 if let OpKind::DeleteHint { owner, hash } = op.kind {
                     self.before_hint_deletion(position, ticket, &op.row, owner, hash);
                 }
@@ -189,7 +192,7 @@ impl World {
             return;
         };
         let is_delivered = self.has_synced(home, row, record) || self.has_handed_over(owner, row, record);
-        if was_rerouted || self.truncated_rows.contains(row) || is_delivered {
+        if was_rerouted || self.is_truncated(row) || is_delivered {
             return;
         }
         let message =

@@ -55,11 +55,13 @@ impl Checker<'_> {
     fn is_dead(&self, listing: &Listing, test_key: usize, required: &Acknowledged, ended_us: u64) -> bool {
         (0..usize::MAX).map_while(|nth| self.pasts.at(test_key, nth)).all(|write| {
             let write_entry = self.write_entry(write);
-            let has_expired = write_entry.expires_us.is_some_and(|expires_us| expires_us < listing.at_us);
+            let has_expired = write_entry
+                .expires_us
+                .is_some_and(|expires_us| self.skew.has_expired(expires_us, listing.at_us, ended_us));
             write_entry.deletes
                 || write_entry.at_us > ended_us
                 || write_entry.outcome == WriteOutcome::Refused
-                || (has_expired && !self.conditions.clocks_jumped)
+                || has_expired
                 || (required.superseded.contains(self.pasts.nth(write)) && !self.may_return(write))
         })
     }

@@ -16,20 +16,24 @@ pub(super) fn while_sequential(entries: &[Entry], limits: &Limits) -> Vec<Entry>
     let is_doubtful =
         |entry: &&Entry| entry.is_unknown_write() || (entry.is_acknowledged() && limits.is_excused(entry));
     let doubt_us = entries.iter().find(is_doubtful).map_or(u64::MAX, |one| one.began_us);
-    // Clocks matter only once there is a TTL.
-    let ttl_us = entries.iter().find(|entry| sets_ttl(entry)).map_or(u64::MAX, |entry| entry.began_us);
-    until(entries, doubt_us.min(ttl_us.max(limits.clock_jumped_us)))
+    // Clocks matter only once there is a TTL. Within their skew of its deadline, nodes disagree on whether it has passed.
+    let disputed_us = |entry: &Entry| {
+        let earliest_us = entry.began_us + ttl_ms(entry)?.saturating_sub(limits.skew_ms) * 1_000;
+        let unbounded_us = entry.began_us.max(limits.clock_jumped_us);
+        Some(if limits.skew_ms > 0 { earliest_us.min(unbounded_us) } else { unbounded_us })
+    };
+    until(entries, entries.iter().filter_map(disputed_us).fold(doubt_us, u64::min))
 }
 
 /// Requests that do not overlap give Redis's results.
 pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
     coverage.add("typed request checked against the reference model", answered(entries));
-    search(entries, limits.clock_jumped_us, 0, Check::Reference)
+    search(entries, limits.clock_jumped_us, limits.skew_ms, Check::Reference)
 }
 
 pub(super) fn check_linearizable(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
     coverage.add("typed request checked for linearizability", answered(entries));
-    search(entries, limits.clock_jumped_us, 0, Check::Linearizable)
+    search(entries, limits.clock_jumped_us, limits.skew_ms, Check::Linearizable)
 }
 
 pub(super) fn answered(entries: &[Entry]) -> u64 {
@@ -45,22 +49,25 @@ fn expected<'a>(entry: &Entry, entries: &'a [Entry]) -> Option<&'a [Sibling]> {
     Some(&entries.iter().filter_map(Entry::got).find(|got| Version::of(got) == version)?.siblings)
 }
 
-fn sets_ttl(entry: &Entry) -> bool {
-    let has_ttl = |operation: &Operation| {
+/// The shortest TTL that a request sets.
+fn ttl_ms(entry: &Entry) -> Option<u64> {
+    let ttl_of = |operation: &Operation| {
         use Operation::{Expire, Put, Replace};
-        matches!(
-            operation,
-            Put(_, Expiry::After(_)) | Replace(_, Expiry::After(_)) | Expire(Expiry::After(_), _)
-        )
+        match *operation {
+            Put(_, Expiry::After(ms)) | Replace(_, Expiry::After(ms)) | Expire(Expiry::After(ms), _) => {
+                Some(ms)
+            }
+            _ => None,
+        }
     };
     match &entry.command {
-        Command::Get => false,
-        Command::Put { ttl_ms, .. } => ttl_ms.is_some(),
-        Command::Update { operations, .. } => operations.iter().any(has_ttl),
+        Command::Get => None,
+        Command::Put { ttl_ms, .. } => *ttl_ms,
+        Command::Update { operations, .. } => operations.iter().filter_map(ttl_of).min(),
     }
 }
 
-/// Until the first jump, each clock is off by `skew_ms` at most.
+/// Until `clock_jumped_us`, each clock is off by `skew_ms` at most.
 pub(super) fn search(entries: &[Entry], clock_jumped_us: u64, skew_ms: u64, check: Check) -> Finding {
     let matters = |(_, entry): &(usize, &Entry)| entry.is_acknowledged() || entry.is_unknown_write();
     let requests: Vec<(usize, &Entry)> = entries.iter().enumerate().filter(matters).collect();

@@ -6,8 +6,8 @@ use super::{Finding, Limits};
 use crate::check::Check;
 use crate::coverage::Coverage;
 use crate::typed::{Entry, Response};
+use crate::world::exemptions::local_conditions;
 
-/// A second winner is excused only by a local request that was concurrent, or by being local in another site.
 pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
     let has_won = |(_, entry): &(usize, &Entry)| matches!(&entry.response, Response::Updated(results) if *results == [Ok(Output::Flag(true))]);
     let winners = || entries.iter().enumerate().filter(has_won);
@@ -20,7 +20,7 @@ pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage)
     pairs.find_map(|((one, first), (other, second))| {
         // Consensus reads a majority of every site.
         let site = if first.may_be_local && second.may_be_local { second.site } else { first.site };
-        let is_excluded = !(first.may_be_local || second.may_be_local)
+        let is_excluded = !local_conditions::may_both_succeed(first, second, limits.first_fault_us)
             || limits.precedes(first, &Entry { site, ..second.clone() });
         is_excluded.then(|| {
             (Check::Linearizable, second.ended_us, format!("requests {one} and {other} both got the lock"))

@@ -87,7 +87,10 @@ impl History<'_> {
         self.before(read).any(|other| {
             // An addition is not promised to survive a reset that it has not seen.
             let is_reset = other.resets && other.marker != add.marker && !self.precedes(other, add);
-            let is_due = |at: Deadline| at.may_have_passed(read_us) || self.limits.clock_jumped_us < read_us;
+            let is_due = |at: Deadline| {
+                at.may_have_passed(read_us.saturating_add(self.limits.skew_ms * 1_000))
+                    || self.limits.clock_jumped_us < read_us
+            };
             let expires = other.deadline.is_some_and(is_due) && !self.restarts_after(add, other);
             let removes = other.removes_any || other.removed.contains(&name);
             is_reset || expires || (removes && self.may_have_seen(other, add, name))
@@ -108,7 +111,9 @@ impl History<'_> {
 
     /// Whether a request set a deadline that nothing can have changed, and that had passed when another began.
     fn has_expired(&self, expire: &Step<'_>, later: &Step<'_>) -> bool {
-        let Some(deadline) = expire.deadline.filter(|at| at.has_passed(later.entry.began_us)) else {
+        let skewed = |at: Deadline| Deadline { latest_ms: at.latest_ms + self.limits.skew_ms, ..at };
+        let Some(deadline) = expire.deadline.map(skewed).filter(|at| at.has_passed(later.entry.began_us))
+        else {
             return false;
         };
         let keeps_it = |other: &Step<'_>| {

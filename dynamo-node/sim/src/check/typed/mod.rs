@@ -31,8 +31,11 @@ pub(crate) struct Limits {
     pub(crate) beyond_repair_us: u64,
     /// When the guarantees of consensus ended.
     pub(crate) void_us: u64,
-    /// When a clock first jumped.
+    /// From when the error of the clocks has no bound.
     pub(crate) clock_jumped_us: u64,
+    /// That bound until then.
+    pub(crate) skew_ms: u64,
+    pub(crate) first_fault_us: u64,
     /// Whether rule P21 applied throughout. A single site resets a counter that is taken.
     pub(crate) always_had_sites: bool,
 }
@@ -42,7 +45,7 @@ type Finding = Option<(Check, u64, String)>;
 
 impl Limits {
     fn is_excused(&self, entry: &Entry) -> bool {
-        entry.ended_us > self.beyond_repair_us || self.losses.overlap(entry.began_us, entry.ended_us)
+        entry.ended_us > self.beyond_repair_us || self.losses.may_hide_writes(entry.began_us, entry.ended_us)
     }
 
     /// Whether a request must have seen an earlier write, because their quorums share an owner.

@@ -7,11 +7,11 @@ use super::{Finding, Limits};
 use crate::check::Check;
 use crate::coverage::Coverage;
 use crate::typed::Entry;
+use crate::world::exemptions::upgrades;
 
 /// Until the deadline of a renewal, the key keeps that deadline or a later one, and all that the renewal saw.
 pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
-    // Until an upgrade is finished, sites behave as in release 0.5.
-    if entries.iter().any(|entry| entry.may_predate_failover) && entries.iter().any(|entry| entry.site > 0) {
+    if upgrades::may_lose_renewals(entries) {
         return None;
     }
     let steps: Vec<Step<'_>> =

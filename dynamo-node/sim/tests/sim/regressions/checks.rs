@@ -21,15 +21,8 @@ const HOUR_MS: i64 = 3_600_000;
 /// The first key of a [`Workload`].
 const KEY: &str = "key-0";
 
-const NO_LOSS: RunConditions = RunConditions {
-    n: 3,
-    wiped: 0,
-    disks_wiped: 0,
-    restored: 0,
-    backup_us: 0,
-    quorum_min: 1,
-    clocks_jumped: false,
-};
+const NO_LOSS: RunConditions =
+    RunConditions { n: 3, wiped: 0, disks_wiped: 0, restored: 0, backup_us: 0, quorum_min: 1 };
 
 /// Checks node 1's claim with W=2, given the owners at its start, those in the ring and those that serve
 /// reads.
@@ -37,7 +30,8 @@ fn has_caught_up(lost_data: bool, sources: &[u64], lists: [&[u64]; 3]) -> bool {
     let ids = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
     let lists = lists.map(ids);
     let [at_start, in_ring, readers] = lists.each_ref().map(|nodes| Owners { nodes, w: 2 });
-    Claim { node: NodeId(1), lost_data, sources: &ids(sources), at_start, in_ring, readers }.is_true()
+    Claim { node: NodeId(1), lost_data, sources: &ids(sources), lost: &[], at_start, in_ring, readers }
+        .is_true()
 }
 
 #[test]
@@ -155,8 +149,7 @@ fn is_loss_reported(t: &mut Cluster, vanish: impl Fn(&mut Cluster, usize)) -> bo
     assert!(t.until(|t| t.owners(KEY).into_iter().all(|owner| t.record(owner, KEY).is_empty())));
     request(t, &mut workload, ClientAction::Read { is_final: true }, 3);
     workload.settle(&t.world);
-    let conditions = RunConditions { clocks_jumped: true, ..NO_LOSS };
-    check(&workload.history, conditions, &[])
+    check(&workload.history, NO_LOSS, t.world.skew(), &[])
         .violations
         .iter()
         .any(|violation| violation.check == Check::Survival)
@@ -215,7 +208,7 @@ fn a_write_may_be_lost_if_only_a_removed_member_stored_it() {
     }
     let is_reported = |wiped| {
         let conditions = RunConditions { wiped, disks_wiped: wiped, ..NO_LOSS };
-        let violations = check(&workload.history, conditions, &[]).violations;
+        let violations = check(&workload.history, conditions, t.world.skew(), &[]).violations;
         violations.iter().any(|violation| violation.check == Check::Survival)
     };
     assert_eq!([0, 1].map(is_reported), [true, false]);

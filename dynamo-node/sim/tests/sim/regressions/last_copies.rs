@@ -5,6 +5,7 @@ use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
+use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::admin::Commit;
 use shared::wire::control::Command;
@@ -126,4 +127,41 @@ fn a_corrupt_record_that_no_other_owner_has_blocks_no_ring_change() {
     assert!(t.await_operation(leave));
     // Two intact owners show that it was no acknowledged write.
     assert_eq!(t.world.reported_losses(), []);
+}
+
+#[test]
+fn removing_one_dead_node_from_a_healthy_cluster_needs_no_force() {
+    let two_sites = Setup::of(0).in_sites(&[4, 4], &[]);
+    for setup in [4, 5, 9].map(Setup::of).into_iter().chain([two_sites]) {
+        for dead in 1..=setup.nodes {
+            let t = &mut Cluster::with_setup(setup.clone());
+            let asked = dead % setup.nodes + 1;
+            t.node(dead).stop();
+            // These leave hints on the survivors.
+            (0..10).for_each(|key| drop(t.node(asked).put(&format!("key-{key}"), "milk")));
+            t.advance(8_000);
+            let removal = t.change(asked, vec![remove(dead)]).unwrap();
+            assert!(t.await_operation(removal));
+        }
+    }
+}
+
+/// It has rebuilt its own partitions, but the hint that it held is gone.
+#[test]
+fn removing_an_owner_needs_force_after_its_fallback_was_wiped() {
+    let t = &mut Cluster::of(7);
+    let [first, second, third] = super::owners(t);
+    [second, third].into_iter().for_each(|node| t.node(node).stop());
+    let others = t.others(KEY);
+    t.advance(8_000);
+    t.node(first).put(KEY, "milk");
+    t.node(first).stop();
+    let fallback = others.into_iter().find(|&node| t.node(node).hints() > 0).unwrap();
+    t.node(fallback).wipe();
+    [fallback, second, third].into_iter().for_each(|node| t.node(node).start());
+    t.advance(20_000);
+    let Err(Failure::Blocked { reasons }) = t.change(second, vec![remove(first)]) else {
+        panic!("not blocked")
+    };
+    assert!(reasons.concat().contains("may be lost"), "{reasons:?}");
 }

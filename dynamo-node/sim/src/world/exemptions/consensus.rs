@@ -1,3 +1,8 @@
+//! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Consensus":
+//!
+//! > Conditional writes are not atomic across the loss of a majority of a key's replicas, or a disk rollback that
+//! > no peer could detect.
+//!
 //! Notes the faults that limit the guarantees of per-key consensus (rule P17).
 
 use std::collections::BTreeMap;
@@ -6,45 +11,23 @@ use dynamo_core::record::Ballot;
 use dynamo_core::row::Row;
 use shared::id::{Boot, NodeId};
 
-use super::World;
 use crate::machine::Machine;
+use crate::world::World;
 
-/// What the checks have to allow for.
+/// The faults that end the guarantees.
 #[derive(Debug, Default)]
-pub(crate) struct Exemptions {
+pub(in crate::world) struct Voiding {
     /// When a disk was first rolled back undetectably, or a majority lacked data at once.
     unsafe_since_us: Option<u64>,
-    /// When a node's time changed, or keys changed owners among clocks that disagree.
-    pub(crate) clock_changes_us: Vec<u64>,
-    /// The offset of each node's cluster time from simulated time.
-    offsets_ms: BTreeMap<usize, u64>,
     /// A machine that can learn of its rollback only from peers, and the store id in its backup.
     rolled_back: Option<(usize, Option<u64>)>,
-    /// When the last disk was destroyed that had the purge epoch of a purged key.
-    epoch_lost_us: BTreeMap<Row, u64>,
+    /// When the last disk was destroyed that had the purge epoch of a purged key, or its last replica was dropped as corrupt.
+    lost_us: BTreeMap<Row, u64>,
 }
 
 impl World {
-    /// Once a clock has jumped, a node's cluster time also changes when it hears from others.
-    pub(super) fn note_time(&mut self, position: usize) {
-        let machine = self.machine(position);
-        let Some(node) = machine.node.as_ref().filter(|_| !self.exemptions.clock_changes_us.is_empty())
-        else {
-            return;
-        };
-        let offset_ms = node.cluster_time(machine.now(self.now_us)).0 - self.now_us / 1_000;
-        if self
-            .exemptions
-            .offsets_ms
-            .insert(position, offset_ms)
-            .is_some_and(|before_ms| before_ms < offset_ms)
-        {
-            self.exemptions.clock_changes_us.push(self.now_us);
-        }
-    }
-
     /// Records a rollback to `boot` that the store cannot detect. The guarantees hold only if every peer can.
-    pub(super) fn note_rollback(&mut self, position: usize, boot: Boot) {
+    pub(in crate::world) fn note_rollback(&mut self, position: usize, boot: Boot) {
         let node = self.machine(position).me.node;
         let knows = |other: usize| {
             let known = self
@@ -58,20 +41,20 @@ impl World {
         if !self.members().into_iter().all(knows) {
             self.void_guarantees();
         }
-        self.exemptions.rolled_back = Some((position, self.storage_id_of(position)));
+        self.voiding.rolled_back = Some((position, self.storage_id_of(position)));
         self.count_losses();
     }
 
     /// Each restart brings a rolled-back node's boot number closer to the one that its peers know, which
     /// hides the rollback.
-    pub(super) fn note_stop(&mut self, position: usize) {
+    pub(in crate::world) fn note_stop(&mut self, position: usize) {
         if self.unaware_of_rollback() == Some(position) {
             self.void_guarantees();
         }
     }
 
     /// Records a wipe or a restore.
-    pub(super) fn note_data_loss(&mut self, position: usize) {
+    pub(in crate::world) fn note_data_loss(&mut self, position: usize) {
         let (state, node) = (self.current_state(), self.machine(position).me.node);
         let mut placements = self.consensus.keys().map(|row| state.placed(state.partitions.of(row.token())));
         let is_joiner = placements.any(|placed| placed.is_holder(node) && !placed.current.contains(&node));
@@ -83,7 +66,7 @@ impl World {
     }
 
     /// Records a destroyed disk. A purged key has no row to lose: only the purge epoch keeps its versions unique.
-    pub(super) fn note_lost_epochs(&mut self) {
+    pub(in crate::world) fn note_lost_epochs(&mut self) {
         let is_lost = |row: &Row, ballot: Ballot| {
             let partition = self.current_state().partitions.of(row.token());
             let survivors = self.machines.iter().filter(|machine| !machine.is_destroyed);
@@ -98,7 +81,14 @@ impl World {
             .map(|(row, _)| row.clone())
             .collect();
         for row in lost {
-            self.exemptions.epoch_lost_us.entry(row).or_insert(self.now_us);
+            self.voiding.lost_us.entry(row).or_insert(self.now_us);
+        }
+    }
+
+    /// Records that a node drops a corrupt row.
+    pub(in crate::world) fn note_dropped_row(&mut self, row: &Row) {
+        if self.beyond_repair_us(row) <= self.now_us {
+            self.voiding.lost_us.entry(row.clone()).or_insert(self.now_us);
         }
     }
 
@@ -126,8 +116,8 @@ impl World {
         }
     }
 
-    pub(super) fn unaware_of_rollback(&self) -> Option<usize> {
-        let (position, storage_id) = self.exemptions.rolled_back?;
+    pub(in crate::world) fn unaware_of_rollback(&self) -> Option<usize> {
+        let (position, storage_id) = self.voiding.rolled_back?;
         (self.storage_id_of(position) == storage_id).then_some(position)
     }
 
@@ -137,16 +127,16 @@ impl World {
 
     /// When the guarantees ended for a row: it lost votes that no repair is sure to bring back.
     pub(crate) fn void_us(&self, row: &Row) -> u64 {
-        let since_us = self.exemptions.unsafe_since_us;
+        let since_us = self.voiding.unsafe_since_us;
         let losses = self.losses_of(row);
         let is_destroyed = losses.machines_since(0).any(|at| self.machine(at).was_lost);
         let destroyed_us = if is_destroyed { self.beyond_repair_us(row) } else { u64::MAX };
         let destroyed_us =
-            self.exemptions.epoch_lost_us.get(row).map_or(destroyed_us, |&at_us| at_us.min(destroyed_us));
+            self.voiding.lost_us.get(row).map_or(destroyed_us, |&at_us| at_us.min(destroyed_us));
         since_us.map_or(u64::MAX, |since_us| losses.first_since(since_us).max(since_us)).min(destroyed_us)
     }
 
     fn void_guarantees(&mut self) {
-        self.exemptions.unsafe_since_us.get_or_insert(self.now_us);
+        self.voiding.unsafe_since_us.get_or_insert(self.now_us);
     }
 }

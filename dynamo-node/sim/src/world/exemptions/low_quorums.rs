@@ -1,3 +1,7 @@
+//! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Lower quorums":
+//!
+//! > A request with a lower R or W, or without a sync, gets only what its own quorum provides.
+//!
 //! Normalises a request's R or W while the replication factor changes.
 //!
 //! A write and a later read can meet lists of different lengths, so their counts cannot be added up. In such
@@ -16,8 +20,8 @@ use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::token::Token;
 
-use super::World;
 use crate::machine::Machine;
+use crate::world::World;
 
 /// Whether a count is an R or a W.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,12 +82,9 @@ impl World {
         if !self.setup.changes_replicas() {
             return asked.unwrap_or(access.of(self.setup.quorum).min(tuned.unwrap_or(u8::MAX)));
         }
-        if tuned.is_some() {
-            return 1;
-        }
         let count = |(cluster, list): (Quorum, Quorum)| {
             let waited_for = match asked {
-                None => access.of(list),
+                None => access.of(list).min(tuned.unwrap_or(u8::MAX)),
                 // That version refuses the request.
                 Some(asked) if asked > cluster.n() => return None,
                 Some(asked) if list.n() > cluster.n() => cluster.scale(asked, list.n()),

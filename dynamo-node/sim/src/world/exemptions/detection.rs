@@ -1,0 +1,23 @@
+//! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Latency":
+//!
+//! > Beside one impaired node, 99.9% of requests take at most 300 ms, but updates can wait or fail for the five
+//! > seconds that its detection may take.
+
+use crate::gray::ONSET_US;
+
+pub(crate) const OBJECTIVE_US: u64 = 300_000;
+
+/// No request may take longer, even if it is the one in a thousand.
+pub(crate) const LATENCY_MAX_US: u64 = 1_000_000;
+
+const DETECTION_US: u64 = 5_000_000;
+
+/// Whether an update that began then may wait or fail. It began soon after the fault, or was running when that began.
+pub(crate) fn may_delay_update(began_us: u64) -> bool {
+    (ONSET_US - OBJECTIVE_US..ONSET_US + DETECTION_US).contains(&began_us)
+}
+
+/// Whether a batch has missed the objective. A single run has too few requests to judge.
+pub(crate) fn are_too_many(slow: u64, requests: u64) -> bool {
+    slow * 1_000 > requests
+}

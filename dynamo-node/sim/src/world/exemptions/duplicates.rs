@@ -1,0 +1,40 @@
+//! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Duplicates":
+//!
+//! > A replaced or deleted value can return if a duplicate of its write arrives late, or if its vector clock was
+//! > truncated.
+
+use dynamo_core::message::Body;
+use dynamo_core::row::Row;
+use shared::wire::rpc::Verb;
+
+use crate::history::{TestKey, WriteEntry};
+use crate::world::World;
+
+/// Whether a superseded write may reappear. A duplicate of it can have a later timestamp under last-writer-wins (rule
+/// P5), or arrive after its request id was dropped (rule P3).
+pub(crate) fn may_return(key: &TestKey, write: &WriteEntry) -> bool {
+    key.was_truncated || (write.has_duplicates && (!key.keeps_siblings || key.dropped_request_ids))
+}
+
+impl World {
+    /// Whether a row has dropped clock entries (rule P6). Its clock then no longer shows which writes a disk has.
+    pub(crate) fn is_truncated(&self, row: &Row) -> bool {
+        self.truncated_rows.contains(row)
+    }
+
+    /// Whether a row has dropped clock entries or request ids.
+    pub(crate) fn may_forget_replaced_writes(&self, row: &Row) -> bool {
+        self.is_truncated(row) || self.overflowed_rows.contains(row)
+    }
+
+    /// When the network drops a message that has not arrived. Runs purge within seconds, so a slow put would often be
+    /// a late duplicate. An update must be safe however late it arrives.
+    pub(in crate::world) fn latest_arrival_us(&self, body: &Body) -> u64 {
+        match body {
+            Body::Forward { request, .. } if !matches!(request.verb, Verb::Update(_)) => {
+                self.now_us + self.setup.forward_max_us
+            }
+            _ => u64::MAX,
+        }
+    }
+}

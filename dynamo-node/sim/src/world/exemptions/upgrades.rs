@@ -1,0 +1,16 @@
+//! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Upgrades":
+//!
+//! > Until an upgrade is finished, the cluster has the guarantees of its former release.
+
+use crate::setup::Setup;
+use crate::typed::Entry;
+
+/// Releases before consensus had no second rounds (rule P5).
+pub(crate) fn orders_by_clocks_alone(setup: &Setup) -> bool {
+    setup.predates_consensus()
+}
+
+/// Until release 0.6, an expiry in one site erased what another had renewed (rule P21).
+pub(crate) fn may_lose_renewals(entries: &[Entry]) -> bool {
+    entries.iter().any(|entry| entry.may_predate_failover) && entries.iter().any(|entry| entry.site > 0)
+}

@@ -1,0 +1,126 @@
+//! Checks what plans say about losing writes, and what nodes report afterwards, against the disks.
+
+use std::collections::BTreeSet;
+
+use dynamo_core::record::Record;
+use dynamo_core::row::Row;
+use dynamo_core::state::ClusterState;
+use dynamo_core::version::Dot;
+use shared::id::{NodeId, PlanId};
+use shared::token::PartitionId;
+use shared::wire::plan::Plan;
+
+use super::World;
+use crate::check::Check;
+use crate::machine::Machine;
+
+/// A write that W disks have synced, whether as owners or as fallbacks.
+#[derive(Debug, Clone)]
+struct DurableWrite {
+    row: Row,
+    /// Any of them identifies it.
+    dots: Vec<Dot>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Warnings {
+    /// The acknowledged writes, except those that a commit has given up.
+    writes: Vec<DurableWrite>,
+    /// The plans that said that writes may be lost.
+    plans: BTreeSet<PlanId>,
+    /// The partitions that have lost acknowledged writes along with every replica.
+    lost: BTreeSet<PartitionId>,
+    /// The partitions for which a node has raised `data-loss`.
+    reported: BTreeSet<PartitionId>,
+}
+
+impl World {
+    pub(crate) fn note_durable_write(&mut self, row: &Row, dots: &[Dot], replicas: u8) {
+        let state = self.current_state();
+        if self.lists().all(|list| replicas >= state.min_write_quorum(list)) {
+            self.warnings.writes.push(DurableWrite { row: row.clone(), dots: dots.to_vec() });
+        }
+    }
+
+    /// Records what a plan has told the operator.
+    pub(crate) fn note_plan(&mut self, plan: &Plan) {
+        if plan.blockers.iter().any(|blocker| blocker.reason.contains("may be lost")) {
+            self.warnings.plans.insert(plan.id);
+        }
+    }
+
+    pub(super) fn note_reported_loss(&mut self, partitions: &[PartitionId]) {
+        self.warnings.reported.extend(partitions);
+    }
+
+    /// The partitions for which a node has raised `data-loss`.
+    pub fn reported_losses(&self) -> Vec<PartitionId> {
+        self.warnings.reported.iter().copied().collect()
+    }
+
+    /// Describes a partition that has lost every replica without a report, if there is one.
+    pub(crate) fn unreported_loss(&self) -> Option<String> {
+        let partition = self.warnings.lost.difference(&self.warnings.reported).next()?;
+        Some(format!("partition {partition} lost every replica, and no node has reported it"))
+    }
+
+    /// Checks a new version that declares members lost. The operator could still bring any other member back.
+    pub(super) fn check_loss_warning(&mut self, state: &ClusterState) {
+        let Some(transition) = &state.transition else { return };
+        let is_new = |node: &NodeId| state.is_lost(*node) && !self.registry.former.contains(node);
+        let given_up: Vec<NodeId> = state.members.keys().copied().filter(is_new).collect();
+        if given_up.is_empty() {
+            return;
+        }
+        let has_warned = transition.accepts_loss && self.warnings.plans.contains(&transition.plan);
+        let remains = |machine: &Machine| {
+            !state.is_lost(machine.me.node) || state.dismissal_of(machine.me.node).is_some()
+        };
+        let is_on = |write: &DurableWrite, counts: &dyn Fn(&Machine) -> bool| {
+            self.machines.iter().any(|machine| counts(machine) && holds(machine, write))
+        };
+        let is_gone = |write: &DurableWrite| {
+            !self.is_truncated(&write.row)
+                && !write.dots.iter().any(|&dot| self.registry.was_purged(&write.row, dot))
+                && !is_on(write, &|machine| remains(machine) && !machine.is_destroyed)
+        };
+        let (gone, kept): (Vec<DurableWrite>, Vec<DurableWrite>) =
+            self.warnings.writes.iter().cloned().partition(is_gone);
+        let unwarned = gone.iter().find(|write| {
+            !has_warned
+                && !is_on(write, &remains)
+                && is_on(write, &|machine| given_up.contains(&machine.me.node))
+        });
+        let has_lost_replica = |&owner: &NodeId| {
+            self.position_of(owner)
+                .map(|at| self.machine(at))
+                .is_none_or(|owner| owner.was_lost || owner.was_wiped)
+        };
+        let partitions = gone.iter().map(|write| state.partitions.of(write.row.token()));
+        let lost: BTreeSet<PartitionId> = partitions
+            .filter(|&partition| state.ring.owners(partition).iter().all(has_lost_replica))
+            .collect();
+        if let Some(DurableWrite { row, dots }) = unwarned {
+            let message = format!(
+                "version {} gives up the last copy of {dots:?} of {row:?} without a warning",
+                state.version
+            );
+            self.report_violation(Check::Warned, message);
+        }
+        self.coverage.add("partition lost every replica", lost.len() as u64);
+        self.warnings.lost.extend(lost);
+        if has_warned {
+            self.coverage.count("commit warned of a loss");
+            self.coverage.add("commit warned needlessly", gone.is_empty().into());
+            self.warnings.writes = kept;
+        }
+    }
+}
+
+/// Whether a disk has a write, or one that replaced it, as an object or as a hint.
+fn holds(machine: &Machine, write: &DurableWrite) -> bool {
+    let rows = &machine.disk.live;
+    let covers = |record: &Record| write.dots.iter().any(|&dot| record.clock.contains(dot));
+    rows.objects.get(&write.row).is_some_and(|record| covers(record))
+        || rows.hints.keys().filter_map(|&owner| rows.hinted(owner, &write.row)).any(|hint| covers(&hint))
+}
