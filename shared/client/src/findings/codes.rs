@@ -268,7 +268,7 @@ checks! {
         "Check the job that runs `dynamo-ctl backup create`. Tools before release 0.3 do not report their backups.",
         "Fix the job and take a backup, or set the `backup-age` threshold to match your schedule.";
     ReplicationFactor "replication-factor":
-        "The replication factor is too low. At 1, a lost disk loses data however many nodes there are.",
+        "The replication factor is too low, or there are fewer members than it needs. At 1, a lost disk loses data however many nodes there are.",
         "`dynamo-ctl cluster show` shows N.",
         "With at least three nodes, run `dynamo-ctl cluster set --replicas 3`, then `plan show` and `plan commit`. If fewer copies are intended, set the threshold `replicas-least` to 1.";
     PendingRestart "pending-restart":

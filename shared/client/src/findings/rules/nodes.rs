@@ -66,6 +66,15 @@ fn cloned_node(snapshot: &ClusterSnapshot, node: &Member) -> Option<Diagnosis> {
 fn name_conflict(snapshot: &ClusterSnapshot, member: &Member) -> Diagnosis {
     let (name, id) = (&member.name, member.node);
     let what = format!("a pending node has the name of member {name} but a different node id");
+    if member.status == Status::Lost {
+        let operation = snapshot.operation.as_ref();
+        let command =
+            operation.map_or_else(|| "op list".to_owned(), |operation| format!("op show {}", operation.id));
+        return Diagnosis::new(Severity::Note, Check::Stranger, what, command)
+            .of(name)
+            .with_evidence(format!("that member was declared lost, so its node id {id} can never rejoin"))
+            .advise("the name is free once that member's removal has ended; the new node can join then");
+    }
     let command = renewal::reissue(snapshot, member, &snapshot.viewpoint.authority_word());
     Diagnosis::new(Severity::Warning, Check::Stranger, what, command)
         .of(name)
@@ -258,6 +267,28 @@ mod tests {
     use super::*;
     use crate::findings::facts::CertificateFacts;
     use crate::findings::sample::{NOON_MS, healthy, none, only, operation, report_mut, summary_of};
+
+    #[test]
+    fn a_new_node_is_not_told_to_take_the_id_of_a_lost_member() {
+        let mut snapshot = healthy();
+        snapshot.nodes[2].status = Status::Lost;
+        snapshot.waiting = vec![snapshot.nodes[2].name.clone()];
+        let findings = snapshot.diagnose();
+        let stranger = findings.iter().find(|finding| finding.code == Check::Stranger).unwrap();
+        assert!(!stranger.command.contains("--node-id"), "{stranger:?}");
+    }
+
+    #[test]
+    fn fewer_members_than_replicas_are_a_warning() {
+        let mut snapshot = healthy();
+        snapshot.nodes.truncate(2);
+        let findings = snapshot.diagnose();
+        let few = findings.iter().find(|finding| finding.code == Check::ReplicationFactor).unwrap();
+        assert_eq!(
+            (few.severity, few.what.as_str()),
+            (Severity::Warning, "the replication factor is 3, but there are only 2 members")
+        );
+    }
 
     #[test]
     fn distinguishes_down_from_unreachable() {

@@ -8,7 +8,22 @@ const RECOMMENDED: u64 = 3;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.extend(mixed(snapshot));
-    findings.extend(too_low(snapshot));
+    findings.extend(too_few_members(snapshot).or_else(|| too_low(snapshot)));
+}
+
+fn too_few_members(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
+    let n = snapshot.quorum.n();
+    let members = snapshot.nodes.len();
+    // A single node is deliberate, as below.
+    if members >= usize::from(n) || members <= 1 {
+        return None;
+    }
+    let what = format!("the replication factor is {n}, but there are only {members} members");
+    Some(
+        Diagnosis::new(Severity::Warning, Check::ReplicationFactor, what, "node list")
+            .with_evidence(format!("each key has {members} replicas instead of {n}"))
+            .advise("start more nodes, which then show as waiting, and join them"),
+    )
 }
 
 fn mixed(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
