@@ -94,6 +94,8 @@ pub(super) struct Lead {
     sent_at: Instant,
     attempts: u32,
     obstacle: Option<(NodeId, Obstacle)>,
+    /// Whether it has found no hints and no old copies.
+    has_passed_fence: bool,
 }
 
 impl Lead {
@@ -111,6 +113,7 @@ impl Lead {
             sent_at: cx.now.monotonic,
             attempts: 0,
             obstacle: None,
+            has_passed_fence: false,
         }
     }
 
@@ -167,6 +170,10 @@ impl Lead {
     /// Whether the round has completed or aborted.
     pub(super) fn is_done(&self) -> bool {
         self.stage == LeadState::Done
+    }
+
+    pub(super) fn has_passed_fence(&self) -> bool {
+        self.has_passed_fence
     }
 
     pub(super) fn sent_at(&self) -> Instant {
@@ -255,6 +262,7 @@ impl Lead {
                 self.answered(cx, view, from, LeadState::Delete(to));
             }
             (LeadState::Delete(_), PurgeMessage::Deleted { .. }) => {
+                self.has_passed_fence = true;
                 self.answered(cx, view, from, LeadState::Done);
             }
             _ => {}

@@ -299,7 +299,12 @@ impl Purger {
                 }
                 Some((node, obstacle)) => self.hold_up(view, node, obstacle),
                 None => {
-                    self.backoff.reset(partition);
+                    // A round also ends if the owners disagree on its rows, which says nothing about hints.
+                    if lead.has_passed_fence()
+                        || self.dead.get(&partition).is_none_or(|dead| dead.count() == 0)
+                    {
+                        self.backoff.reset(partition);
+                    }
                     if lead.has_more()
                         && !self.pace.disturbs(cx.counters, view.members.backlogs.is_any_congested())
                     {
