@@ -303,9 +303,8 @@ impl Members {
     /// Polls each live member until it holds no hints for this node (rule P7).
     pub(crate) fn request_hint_counts(&mut self, cx: &mut Context<'_>) {
         if self.replicas.peers.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
-            self.site_backlog
-                .awaited
-                .retain(|node, _| self.remote.contains(node) && self.liveness.is_not_down(*node));
+            let is_gone = |node| !self.remote.contains(&node) || !self.liveness.is_not_down(node);
+            self.site_backlog.give_up(cx.now.monotonic, is_gone);
             for member in self.liveness.up() {
                 if self.site_backlog.awaited.contains_key(&member) {
                     let incarnation = cx.ids.incarnation();

@@ -13,11 +13,17 @@ use crate::time::Instant;
 /// anti-entropy.
 pub(crate) const BACKLOG_MIN: u64 = 8;
 
+/// After a power failure, a site's link can return later than its nodes. Once the site has served by itself for this long,
+/// it has writes that the others lack, and its clients are better off staying.
+const LATE_LINK_MS: u64 = 60_000;
+
 #[derive(Debug, Default)]
 pub(crate) struct SiteBacklog {
-    /// The members that have yet to deliver what they held when this node started, with their hints for it. None is
-    /// ever added, so later lag does not affect readiness.
+    /// The members that have yet to deliver what they held when this node started or resumed, with their hints for it.
+    /// Later lag does not affect readiness.
     pub(super) awaited: BTreeMap<NodeId, u64>,
+    /// Those that were down instead, and until when they are awaited again if they return.
+    late: BTreeMap<NodeId, Instant>,
     reported_until: Instant,
 }
 
@@ -32,8 +38,17 @@ impl SiteBacklog {
         if count >= BACKLOG_MIN {
             self.reported_until = cx.now.monotonic.plus_ms(3 * cx.config.retry_after_ms);
         }
-        if self.awaited.remove(&from).is_some() && is_awaited {
+        let is_late = self.late.remove(&from).is_some_and(|until| cx.now.monotonic < until);
+        if (self.awaited.remove(&from).is_some() || is_late) && is_awaited {
             self.awaited.insert(from, count);
+        }
+    }
+
+    /// Stops waiting for the members that are gone.
+    pub(super) fn give_up(&mut self, now: Instant, is_gone: impl Fn(NodeId) -> bool) {
+        self.late.retain(|_, until| now < *until);
+        for (node, _) in self.awaited.extract_if(.., |&node, _| is_gone(node)) {
+            self.late.insert(node, now.plus_ms(LATE_LINK_MS));
         }
     }
 

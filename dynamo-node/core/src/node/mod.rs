@@ -494,8 +494,7 @@ impl Node {
             return;
         }
         if self.members.schedule.overdue_ms(now.monotonic) >= self.config.down_after_ms {
-            // It was paused for long enough to be declared lost.
-            self.begin_membership_check(now);
+            self.on_long_pause(now);
         }
         self.detect_failures(now, effects);
         self.members.rivals.tick(&cx!(self, now, effects));

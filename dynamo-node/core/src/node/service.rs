@@ -31,6 +31,14 @@ impl Node {
         }
     }
 
+    /// This node was paused for long enough to be declared lost, and to miss the writes of other sites.
+    pub(super) fn on_long_pause(&mut self, now: Now) {
+        self.begin_membership_check(now);
+        if let Some(metadata) = &self.metadata {
+            self.members.site_backlog.begin(&metadata.state, self.me.node);
+        }
+    }
+
     /// Serves no client until peers have shown that this node is still a member.
     pub(super) fn begin_membership_check(&mut self, now: Now) {
         self.membership_check = Some(MembershipCheck::begin(now.monotonic));

@@ -114,6 +114,44 @@ fn a_restarted_site_is_unready_until_it_has_its_backlog() {
     panic!("no node became ready");
 }
 
+/// The second site writes while the first is away, and cannot deliver its backlog yet.
+fn write_in_the_second_site(t: &mut Cluster) {
+    t.advance(8_000);
+    (0..60).for_each(|key| _ = t.node(4 + key % 3).put(&format!("key-{key}"), "milk"));
+    t.advance(500);
+    t.hold(|from, to, body| (from > 3) != (to > 3) && is_replication(body));
+}
+
+#[test]
+fn a_site_whose_link_returns_after_its_nodes_waits_for_its_backlog() {
+    let t = &mut Cluster::with_setup(far(&[3, 3], &[]));
+    (1..=3).for_each(|node| t.node(node).stop());
+    t.split(&[1, 2, 3]);
+    write_in_the_second_site(t);
+    (1..=3).for_each(|node| t.node(node).start());
+    t.advance(8_000);
+    assert_eq!(unready(t), []);
+    t.heal();
+    t.advance(2_000);
+    assert_eq!(unready(t), [1, 2, 3]);
+    t.hold(|_, _, _| false);
+    t.advance(5_000);
+    assert_eq!(unready(t), []);
+}
+
+#[test]
+fn a_paused_site_waits_for_its_backlog() {
+    let t = &mut Cluster::with_setup(far(&[3, 3], &[]));
+    let resumes_ms = t.now_ms() + 15_000;
+    (1..=3).for_each(|node| t.node(node).freeze(15_000));
+    write_in_the_second_site(t);
+    t.advance(resumes_ms + 1_000 - t.now_ms());
+    assert_eq!(unready(t), [1, 2, 3]);
+    t.hold(|_, _, _| false);
+    t.advance(5_000);
+    assert_eq!(unready(t), []);
+}
+
 #[test]
 fn a_node_with_a_new_disk_waits_with_its_restarted_site() {
     let t = &mut behind(&[1, 2, 3]);
