@@ -14,7 +14,7 @@ pub enum Standing {
     Intact,
     /// It does not respond, so it may never return.
     Unreachable,
-    /// It has lost data, and has not yet repaired from every other owner.
+    /// It has lost data, and has not heard from every other member since.
     Rebuilding,
     /// It is being given up.
     Lost,

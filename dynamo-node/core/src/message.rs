@@ -230,7 +230,7 @@ pub struct ProbeReply {
 pub enum Integrity {
     #[default]
     Intact,
-    /// It has its records back. It neither votes on keys nor streams to new owners until all other owners have responded.
+    /// It has its records back. It may lack votes and hints, because some members have not responded since.
     Abstaining,
     Rebuilding,
 }

@@ -123,9 +123,9 @@ pub struct NodeReport {
     /// The node lost its votes on the cluster metadata with its data. It counts towards no majority until it is recorded again.
     #[serde(default, with = "InfoSince::<7>")]
     pub lacks_votes: bool,
-    /// The partitions in which it has lost data, and has yet to repair from every other owner (rules P7 and P17).
+    /// After a data loss, the partitions that have yet to recover and the members that have yet to respond (rule P14).
     #[serde(default, with = "InfoSince::<7>")]
-    pub partitions_recovering: u32,
+    pub awaited_after_loss: u32,
     /// The node serves no requests, because nodes whose metadata has diverged from its own have declared it lost.
     #[serde(default, with = "InfoSince::<7>")]
     pub is_suspended: bool,

@@ -23,7 +23,7 @@ pub(super) fn sole_holders(survey: &Survey, lost: &[NodeId]) -> BTreeSet<NodeId>
         let is_recovering = known
             .observed
             .as_ref()
-            .is_ok_and(|status| status.partitions_recovering > 0 || !status.lacking.is_empty());
+            .is_ok_and(|status| status.awaited_after_loss > 0 || !status.lacking.is_empty());
         let standing = if lost.contains(&member.node) || member.status == Status::Lost {
             Standing::Lost
         } else if is_recovering {

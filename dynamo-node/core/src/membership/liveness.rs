@@ -94,6 +94,10 @@ impl LivenessTable {
         }
     }
 
+    pub(crate) fn watches(&self, node: NodeId) -> bool {
+        self.peers.contains_key(&node)
+    }
+
     pub(crate) fn is_up(&self, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| peer.liveness == Liveness::Up)
     }

@@ -168,6 +168,14 @@ impl Members {
         }
     }
 
+    /// After a data loss, the partitions that have yet to recover and the members of this site that have yet to respond.
+    /// This node may have held a hint of a write whose only other copy is on one of those.
+    pub(crate) fn awaited_after_loss(&self) -> u32 {
+        let is_local_member = |node: &NodeId| self.liveness.watches(*node) && !self.is_remote(*node);
+        let unheard = self.replicas.unheard_since_loss().filter(is_local_member).count();
+        self.replicas.without_votes().saturating_add(u32::try_from(unheard).unwrap_or(u32::MAX))
+    }
+
     pub(crate) fn integrity_of(&self, node: NodeId) -> Integrity {
         if node != self.me {
             // A wiped member has no metadata at first, and so cannot know that it has lost anything.
@@ -179,7 +187,7 @@ impl Members {
             }
         } else if self.replicas.lacks_data() {
             Integrity::Rebuilding
-        } else if self.replicas.lacks_votes() {
+        } else if self.awaited_after_loss() > 0 {
             Integrity::Abstaining
         } else {
             Integrity::Intact

@@ -52,7 +52,7 @@ pub(super) fn status(
     report.uptime_ms = now.since_ms(sources.started);
     report.partitions_owned = members.replicas.served();
     report.partitions_compared = members.replicas.caught_up();
-    report.partitions_recovering = members.replicas.without_votes();
+    report.awaited_after_loss = members.awaited_after_loss();
     report.lacking = members.replicas.lacking().collect();
     report.reaping = sources.purger.show(now);
     report.counters = cx.counters.clone();

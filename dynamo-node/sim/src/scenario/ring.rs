@@ -227,7 +227,7 @@ impl Cluster {
         self.members().into_iter().filter(runs).collect()
     }
 
-    /// Another running member with the newest metadata.
+    /// Another running member with the newest metadata, that a load balancer would use.
     ///
     /// # Panics
     /// If there is none.
@@ -235,6 +235,9 @@ impl Cluster {
         let newest = Some(self.world.current_state().version_id());
         let is_another = |other: &usize| {
             let machine = self.world.machine(other - 1);
+            if machine.is_departing {
+                return false;
+            }
             // A node that decides its own departure leaves before any node adopts that version.
             let has_left = machine.node.as_ref().is_some_and(|node| node.has_left());
             *other != number && machine.version_id == newest && !has_left

@@ -154,8 +154,13 @@ impl Replicas {
         self.without_votes() > 0
     }
 
-    /// The number of such partitions.
-    pub(crate) fn without_votes(&self) -> u32 {
+    /// The members that have not responded since the whole store lost data.
+    pub(super) fn unheard_since_loss(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.has_lost_store.then(|| self.peers.unchecked()).into_iter().flatten()
+    }
+
+    /// The number of partitions in which votes may be lost.
+    pub(super) fn without_votes(&self) -> u32 {
         use ReplicaState::{Abstaining, Damaged, Quarantining, Rebuilding};
         self.count(&[Quarantining, Damaged, Rebuilding, Abstaining])
     }
@@ -188,7 +193,9 @@ impl Replicas {
     ) -> bool {
         let owners = state.ring.owners(partition);
         let unchecked = || owners.iter().copied().filter(|&owner| !self.peers.is_checked_by(state, owner));
-        !self.state(partition).lacks_votes()
+        let has_one_repair =
+            || self.evidence.get(&partition).is_some_and(|evidence| evidence.peers().next().is_some());
+        (!self.state(partition).lacks_votes() || (flaw!(self, votes_after_one_peer) && has_one_repair()))
             && unchecked().all(is_down)
             && owners.len() - unchecked().count() >= majority_of(owners.len())
     }

@@ -69,6 +69,11 @@ impl PeerReports {
         was_due
     }
 
+    /// The members whose check is still due.
+    pub(super) fn unchecked(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.reports.iter().filter(|(_, report)| report.check == Check::Due).map(|(&node, _)| node)
+    }
+
     pub(super) fn is_checked_by(&self, state: &ClusterState, member: NodeId) -> bool {
         match self.of(member).check {
             Check::Unneeded => true,
