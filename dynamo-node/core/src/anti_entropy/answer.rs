@@ -6,7 +6,7 @@ use shared::token::PartitionId;
 use super::descent::{SPANS_MAX, children};
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{AntiEntropyMessage, Body, StreamReply, StreamRequest};
+use crate::message::{AntiEntropyMessage, Body, ReadValidity, StreamReply, StreamRequest};
 use crate::pending::{ExchangeStep, PeerRequest, Pending};
 use crate::store::{Found, Span, StoreQuery};
 use crate::view::View;
@@ -23,12 +23,17 @@ pub(super) fn handle_request(
     has_complete_copy: impl Fn(PartitionId) -> bool,
 ) -> Option<AntiEntropyMessage> {
     let (query, op, about) = match message {
-        AntiEntropyMessage::Roots { op, roots, .. } => {
+        AntiEntropyMessage::Roots { op, roots, is_fill } => {
             let (roots, absent): (Vec<_>, Vec<_>) =
                 roots.into_iter().partition(|&(partition, ..)| has_complete_copy(partition));
             let absent = absent.into_iter().map(|(partition, ..)| partition).collect();
             let partitions = roots.iter().map(|&(partition, ..)| (partition, view.arc(partition))).collect();
-            let lacks_data = view.members.replicas.lacks_data();
+            // A transfer must not wait for the rebuild of other partitions, which may need a node that is down.
+            let lacks_data = if is_fill {
+                roots.iter().any(|&(partition, ..)| is_rebuilding(view, partition))
+            } else {
+                view.members.replicas.lacks_data()
+            };
             (StoreQuery::Roots { partitions }, op, PeerRequest::Roots { theirs: roots, lacks_data, absent })
         }
         AntiEntropyMessage::Sums { op, partition, under, sums } => {
@@ -59,8 +64,12 @@ pub(super) fn handle_request(
                 return refuse(cx, from, op);
             }
             read.rows_max = cx.page_records(read.rows_max);
-            let lacks_data = view.members.replicas.lacks_data();
-            (StoreQuery::Page { partition, read: Box::new(read) }, op, PeerRequest::Page { lacks_data })
+            let lacks_data = is_rebuilding(view, partition);
+            (
+                StoreQuery::Page { partition, read: Box::new(read) },
+                op,
+                PeerRequest::Page { partition, lacks_data },
+            )
         }
         answer => return Some(answer),
     };
@@ -103,10 +112,10 @@ pub(super) fn found(
             cx.charge(records.len());
             AntiEntropyMessage::Records { op, records, purge_epoch }
         }
-        (PeerRequest::Page { lacks_data }, Found::Page(page)) => {
+        (PeerRequest::Page { partition, lacks_data }, Found::Page(page)) => {
             cx.corrupt_rows.extend(page.corrupt.iter().cloned());
             cx.charge(page.records.len());
-            let lacks_data = lacks_data || view.members.replicas.lacks_data();
+            let lacks_data = lacks_data || is_rebuilding(view, partition);
             AntiEntropyMessage::Page(Box::new(StreamReply { op, page: *page, lacks_data }))
         }
         _ => return,
@@ -131,4 +140,8 @@ fn refuse(cx: &mut Context<'_>, to: NodeId, op: OpId) -> Option<AntiEntropyMessa
     let reason = "the requested ranges are not in a partition that this node holds".to_owned();
     cx.send(to, Body::AntiEntropy(AntiEntropyMessage::Unavailable { op, reason }));
     None
+}
+
+fn is_rebuilding(view: View<'_>, partition: PartitionId) -> bool {
+    view.members.replicas.state(partition).validity() == ReadValidity::LostData
 }

@@ -113,7 +113,7 @@ pub(crate) enum PeerRequest {
     /// A fetch of records.
     Records,
     /// A page of a stream, and whether this node lacked data before it was read.
-    Page { lacks_data: bool },
+    Page { partition: PartitionId, lacks_data: bool },
 }
 
 /// A store operation of tombstone collection.

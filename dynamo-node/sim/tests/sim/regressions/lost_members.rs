@@ -375,3 +375,28 @@ fn hints_that_were_sent_to_a_lost_member_do_not_wait_for_a_timeout() {
     t.advance(1_500);
     assert_eq!(t.node(holder).hints(), 0);
 }
+
+/// The wiped node cannot rebuild the partitions that it shares with the dead one, but it has rebuilt the others.
+#[test]
+fn a_wiped_source_streams_the_partitions_that_it_has_rebuilt() {
+    let mut setup = Setup { spares: 1, partitions: 64, ..Setup::of(5) };
+    // The transfers that do wait for the dead node must not take every slot.
+    setup.config.fills_at_once = 64;
+    let t = &mut Cluster::with_setup(setup);
+    t.limit(3, 64);
+    t.node(1).stop();
+    t.node(2).wipe();
+    t.node(2).start();
+    t.advance(10_000);
+    assert!(!t.node(2).status().lacking.is_empty());
+    let [dead, wiped] = [0, 1].map(|machine| t.world.machine(machine).me.node);
+    let before = t.world.current_state().ring.clone();
+    t.change_insisting(3, vec![Change::Join { node: name(6), weight: 4, zone: None }]).unwrap();
+    let moves = |t: &Cluster| t.world.current_state().transition.as_ref().unwrap().moves.clone();
+    let mut independent: Vec<_> = moves(t).into_keys().collect();
+    independent.retain(|&partition| {
+        before.owners(partition).contains(&wiped) && !before.owners(partition).contains(&dead)
+    });
+    assert!(!independent.is_empty());
+    assert!(t.until(|t| independent.iter().all(|partition| !moves(t).contains_key(partition))));
+}
