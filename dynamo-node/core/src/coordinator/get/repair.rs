@@ -86,6 +86,10 @@ impl Get {
             return;
         }
         if is_corrupt && self.intact_owners.len() <= self.owners_without_a_write(view) {
+            // The read error may be transient, so a possibly acknowledged write is given up only if it holds up a transfer.
+            if view.placed(&self.row).next.is_none() {
+                return;
+            }
             cx.publish(Notice::Unrecovered(vec![view.partition_of(&self.row)]));
             let bucket = view.state().buckets.get(&self.row.bucket()).map(|bucket| bucket.name.to_string());
             cx.publish(Notice::Warning(format!(
