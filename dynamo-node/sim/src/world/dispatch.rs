@@ -216,7 +216,7 @@ impl World {
             Notice::Adopted { .. } => self.adopt_addresses(position),
             Notice::Unrecovered(partitions) => self.note_reported_loss(partitions),
             &Notice::Departure(stage) => {
-                self.machine_mut(position).is_departing = stage != Departure::Staying
+                self.machine_mut(position).is_departing = stage != Departure::Staying;
             }
             Notice::CaughtUp => self.check_caught_up(position),
             _ => {}

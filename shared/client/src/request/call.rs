@@ -569,7 +569,7 @@ pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
 }
 
 /// Allows for a step of the wall clock, which is no reason to fail a request.
-const CLOCK_STEP_MAX: Duration = Duration::from_secs(60);
+const CLOCK_STEP_MAX: Duration = Duration::from_mins(1);
 
 fn wall_deadline_ms(deadline: Instant) -> u64 {
     let left = deadline.saturating_duration_since(Instant::now()).saturating_add(CLOCK_STEP_MAX);
