@@ -13,6 +13,7 @@ use crate::event::Alarm;
 use crate::fault::corrupt;
 use crate::world::World;
 use crate::world::exemptions::moving_nodes::{has_write_quorum, staying};
+use crate::world::exemptions::upgrades;
 
 impl Run {
     /// Destroys a member if enough others remain. A later call revives it once it has been declared lost.
@@ -121,7 +122,7 @@ impl Run {
 /// Wipes, restores or corrupts the disk of a member that survives a disaster.
 fn damage(world: &mut World, machine: usize) {
     let way = world.rng.below(3);
-    if way == 0 {
+    if way == 0 || !upgrades::advice_knows_wiped_voters(world.current_state()) {
         world.coverage.count("disk corrupted in a disaster");
         return corrupt(world, machine);
     }
