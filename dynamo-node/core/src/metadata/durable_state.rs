@@ -11,7 +11,7 @@ use super::storage_id;
 use crate::context::Context;
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::pending::{AfterSync, Origin, Pending};
-use crate::state::ClusterMetadata;
+use crate::state::{ClusterMetadata, ClusterState};
 use crate::store::StoreOp;
 
 /// The node state as last submitted to the store, if any.
@@ -38,13 +38,13 @@ impl DurableState {
         self.submitted().is_none_or(|persisted| storage_id::may_have_lost_votes(persisted, me))
     }
 
-    /// The version that dismissed this node. Metadata up to it is ignored, since stale peers may still list
-    /// the node as a member.
-    pub(crate) fn dismissed_at(&self) -> Option<u64> {
-        match self.submitted.as_ref()?.eviction_notice? {
-            EvictionNotice::Dismissed { version } => Some(version),
-            EvictionNotice::Left => None,
-        }
+    /// Whether a version is from before this node's dismissal, so that it must not admit the node again.
+    ///
+    /// An override continues from what its survivors knew, so its numbers can be lower although it is later.
+    pub(crate) fn predates_dismissal(&self, state: &ClusterState) -> bool {
+        let Some(persisted) = &self.submitted else { return false };
+        let Some(EvictionNotice::Dismissed { version }) = persisted.eviction_notice else { return false };
+        state.version <= version && state.ancestors.len() <= persisted.metadata.state.ancestors.len()
     }
 
     /// Persists a new metadata version, and discards the vote on the previous one.

@@ -131,8 +131,8 @@ impl Node {
         if self.has_left || (self.metadata.is_none() && self.bootstrap.is_promised(now.monotonic)) {
             return;
         }
-        let dismissed_at = self.durable_state.dismissed_at().unwrap_or(0);
-        if let Some(metadata) = delta.metadata.filter(|metadata| metadata.state.version > dismissed_at)
+        if let Some(metadata) = delta.metadata
+            && !self.durable_state.predates_dismissal(&metadata.state)
             && !self.discard_override(now, &metadata, effects)
         {
             self.learn(now, from, metadata, effects);

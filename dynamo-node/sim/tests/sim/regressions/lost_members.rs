@@ -400,3 +400,26 @@ fn a_wiped_source_streams_the_partitions_that_it_has_rebuilt() {
     assert!(!independent.is_empty());
     assert!(t.until(|t| independent.iter().all(|partition| !moves(t).contains_key(partition))));
 }
+
+/// The survivor has missed the join and its cancellation, so the versions of its override have lower numbers.
+#[test]
+fn a_dismissed_joiner_replaces_a_member_after_an_override() {
+    let t = &mut Cluster::with_spares(3, 2);
+    t.node(3).stop();
+    t.advance(8_000);
+    let join = t.change_insisting(1, vec![Change::Join { node: name(4), weight: 1, zone: None }]).unwrap();
+    for limit in 1..40 {
+        t.limit(1, limit);
+    }
+    t.admin(1, Command::Cancel { operation: join }).unwrap();
+    assert!(t.await_operation(join));
+    assert!(t.until(|t| t.world.machine(3).node.as_ref().unwrap().metadata().is_none()));
+    (0..2).for_each(|machine| t.world.destroy(machine));
+    t.node(3).start();
+    t.advance(10_000);
+    let machine = t.world.machine(2);
+    let changes = machine.node.as_ref().unwrap().recovery(machine.now(t.now_ms() * 1_000)).unwrap().changes;
+    let plan = t.plan_for(3, PlanQuery::overriding());
+    t.admin(3, Command::Commit(Commit { plan, insist: true, without_majority: Some(changes) })).unwrap();
+    assert!(t.until(|t| t.members() == [3, 4, 5]));
+}
