@@ -11,15 +11,17 @@ use shared::token::PartitionId;
 use shared::wire::plan::Plan;
 
 use super::World;
+use super::exemptions::low_quorums;
 use crate::check::Check;
 use crate::machine::Machine;
 
-/// A write that W disks have synced, whether as owners or as fallbacks.
+/// An acknowledged write, and how many disks had synced it, whether as owners or as fallbacks.
 #[derive(Debug, Clone)]
 struct DurableWrite {
     row: Row,
     /// Any of them identifies it.
     dots: Vec<Dot>,
+    replicas: u8,
 }
 
 #[derive(Debug, Default)]
@@ -36,10 +38,7 @@ pub(super) struct Warnings {
 
 impl World {
     pub(crate) fn note_durable_write(&mut self, row: &Row, dots: &[Dot], replicas: u8) {
-        let state = self.current_state();
-        if self.lists().all(|list| replicas >= state.min_write_quorum(list)) {
-            self.warnings.writes.push(DurableWrite { row: row.clone(), dots: dots.to_vec() });
-        }
+        self.warnings.writes.push(DurableWrite { row: row.clone(), dots: dots.to_vec(), replicas });
     }
 
     /// Records what a plan has told the operator.
@@ -88,6 +87,7 @@ impl World {
             self.warnings.writes.iter().cloned().partition(is_gone);
         let unwarned = gone.iter().find(|write| {
             !has_warned
+                && !low_quorums::is_below_every_setting(state, write.replicas)
                 && !is_on(write, &remains)
                 && is_on(write, &|machine| given_up.contains(&machine.me.node))
         });
@@ -100,7 +100,7 @@ impl World {
         let lost: BTreeSet<PartitionId> = partitions
             .filter(|&partition| state.ring.owners(partition).iter().all(has_lost_replica))
             .collect();
-        if let Some(DurableWrite { row, dots }) = unwarned {
+        if let Some(DurableWrite { row, dots, .. }) = unwarned {
             let message = format!(
                 "version {} gives up the last copy of {dots:?} of {row:?} without a warning",
                 state.version

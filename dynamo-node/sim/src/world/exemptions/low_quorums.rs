@@ -45,6 +45,11 @@ pub(crate) fn quorum_of(state: &ClusterState, list: &[NodeId]) -> Quorum {
     state.quorum.resized(n).unwrap_or(state.quorum)
 }
 
+/// Whether a write had fewer copies than any W that is configured now. A plan cannot know of it.
+pub(in crate::world) fn is_below_every_setting(state: &ClusterState, replicas: u8) -> bool {
+    state.ring.lists().iter().all(|list| replicas < state.min_write_quorum(list))
+}
+
 impl World {
     /// The N, R and W that counts are normalised to.
     pub(crate) fn scale(&self) -> Quorum {
