@@ -108,6 +108,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.is_site_incomplete, node.diverged, config.local_quorums) = Default::default();
         node.lacks_votes = false;
         node.is_suspended = false;
+        node.awaited_after_loss = 0;
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
         (bucket.collection_limits, bucket.local_conditions, node.large_collections, node.awaited_hints) =
