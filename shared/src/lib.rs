@@ -33,6 +33,7 @@ pub mod quantity;
 pub mod quorum;
 #[doc(hidden)]
 pub mod redis;
+#[doc(hidden)]
 pub mod risk;
 pub mod sent_once;
 pub mod text;
