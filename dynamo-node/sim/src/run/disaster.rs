@@ -145,5 +145,11 @@ fn is_recoverable(world: &World, lost: &[usize]) -> bool {
         change.moves.values().any(|one| one.phase != Phase::Handover) && !change.is_cancelled
     });
     let survivors = if is_moving { world.members_in(0) } else { staying(world, lost) };
-    survivors.into_iter().any(|at| !lost.contains(&at) && world.machine(at).version_id.is_some())
+    // A joiner may know only of an earlier admission, from which it was dismissed.
+    let has_metadata = |at: usize| {
+        let machine = world.machine(at);
+        machine.version_id.is_some()
+            && machine.disk.persisted.as_ref().is_some_and(|own| own.eviction_notice.is_none())
+    };
+    survivors.into_iter().any(|at| !lost.contains(&at) && has_metadata(at))
 }

@@ -3,6 +3,7 @@
 use super::{Acknowledged, Checker};
 use crate::check::{Check, Violation};
 use crate::history::{Listing, WriteId, WriteOutcome};
+use crate::world::exemptions::lost_copies;
 
 impl Checker<'_> {
     pub(super) fn listing_began(&mut self, number: usize) {
@@ -58,6 +59,9 @@ impl Checker<'_> {
             let has_expired = write_entry
                 .expires_us
                 .is_some_and(|expires_us| self.skew.has_expired(expires_us, listing.at_us, ended_us));
+            if lost_copies::may_be_unreadable(self.conditions, write_entry) {
+                return false;
+            }
             write_entry.deletes
                 || write_entry.at_us > ended_us
                 || write_entry.outcome == WriteOutcome::Refused

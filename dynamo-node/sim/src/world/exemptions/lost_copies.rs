@@ -32,6 +32,11 @@ pub(crate) fn remains(conditions: RunConditions, write: &WriteEntry, replicas: u
     }
 }
 
+/// Whether every replica of a write's key may have been corrupt. A listing then includes the key, since it may be live.
+pub(crate) fn may_be_unreadable(conditions: RunConditions, write: &WriteEntry) -> bool {
+    conditions.wiped.min(write.lost_copies) >= conditions.n
+}
+
 impl World {
     /// Whether a machine has ever lost its copy of a row. An acknowledgement from before can arrive at any time.
     pub(in crate::world) fn has_lost(&self, machine: usize, row: &Row) -> bool {
