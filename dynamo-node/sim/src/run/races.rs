@@ -148,7 +148,8 @@ impl Run {
             status.partitions_compared == status.partitions_owned
         })?;
         self.races.closed = None;
-        Ok(())
+        // A real drain takes seconds, so the next node cannot stop before this one has connected to it.
+        self.await_members(machine)
     }
 
     fn change_ring(&mut self, change: &PlanQuery) -> Result<(), Violation> {
