@@ -120,6 +120,7 @@ impl Node {
         };
         for partition in (partitions.of(arc.first).0..=partitions.of(arc.last).0).map(PartitionId) {
             self.members.replicas.lose_data(partition);
+            self.transfers.restart(now.monotonic, partition);
             self.anti_entropy.forget(partition);
         }
         self.durable_state.change(

@@ -86,6 +86,13 @@ impl Transfers {
         self.fills.get(&partition).is_some_and(|fill| fill.is_whole)
     }
 
+    /// Starts a partition's transfer over, because the store has lost what it had received.
+    pub(crate) fn restart(&mut self, now: Instant, partition: PartitionId) {
+        if let Some(fill) = self.fills.get_mut(&partition) {
+            *fill = Fill::new(fill.epoch, now);
+        }
+    }
+
     /// Whether the local copy is complete: this node is an established owner, or has an old copy whose
     /// deletion has not begun.
     pub(crate) fn has_complete_copy(&self, state: &ClusterState, me: NodeId, partition: PartitionId) -> bool {

@@ -1,6 +1,8 @@
 //! One disk has the last copy of a write.
 
+use dynamo_core::input::Input;
 use dynamo_core::message::{Body, Transfer};
+use dynamo_core::store::TokenRange;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
@@ -164,4 +166,27 @@ fn removing_an_owner_needs_force_after_its_fallback_was_wiped() {
         panic!("not blocked")
     };
     assert!(reasons.concat().contains("may be lost"), "{reasons:?}");
+}
+
+/// Its report of a complete transfer is already on its way.
+#[test]
+fn a_new_owner_that_loses_data_before_the_handover_rebuilds() {
+    let t = &mut Cluster::with_setup(super::with_spare());
+    t.node(1).put(KEY, "milk");
+    t.limit(1, 64);
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    super::join(t);
+    t.advance(5_000);
+    assert_eq!(t.node(super::JOINER).holds(KEY), ["milk"]);
+
+    t.node(super::JOINER).erase_record(KEY);
+    let token = t.row(KEY).token();
+    t.world.machine_mut(super::JOINER - 1).may_lack_data = true;
+    t.world.ask(super::JOINER - 1, |_| Input::Lost(TokenRange { first: token, last: token }));
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))) || is_replication(body));
+    t.advance(10);
+    t.hold(|_, _, body| is_replication(body));
+    t.advance(1_000);
+    let lacking = t.node(super::JOINER).status().lacking;
+    assert!(lacking == [partition_of(t, KEY)] || !t.owners(KEY).contains(&super::JOINER), "{lacking:?}");
 }
