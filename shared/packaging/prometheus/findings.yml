@@ -342,7 +342,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="replication-factor",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "The replication factor is too low. At 1, a lost disk loses data however many nodes there are."
+          summary: "The replication factor is too low, or there are fewer members than it needs. At 1, a lost disk loses data however many nodes there are."
           runbook: dynamo-ctl explain replication-factor
       - alert: DynamoPendingRestart
         expr: max by (cluster, node, severity) (dynamo_finding{code="pending-restart",severity!="note",symptom="false"})
