@@ -70,7 +70,8 @@ impl Run {
             .coverage
             .add("members destroyed during a ring change", world.current_state().transition.is_some().into());
         lost.into_iter().for_each(|at| world.destroy(at));
-        damaged.into_iter().for_each(|at| damage(world, at));
+        let may_restore = !world.are_all_voters_among(&damaged);
+        damaged.into_iter().for_each(|at| damage(world, at, may_restore));
         world.note_survivors();
         self.administrators.iter_mut().for_each(Administrators::start_cleanup);
         self.had_disaster = true;
@@ -120,14 +121,14 @@ impl Run {
 }
 
 /// Wipes, restores or corrupts the disk of a member that survives a disaster.
-fn damage(world: &mut World, machine: usize) {
+fn damage(world: &mut World, machine: usize, may_restore: bool) {
     let way = world.rng.below(3);
     if way == 0 || !upgrades::advice_knows_wiped_voters(world.current_state()) {
         world.coverage.count("disk corrupted in a disaster");
         return corrupt(world, machine);
     }
     world.stop(machine, Stop::PowerLost);
-    if way == 1 && world.machine(machine).copy.is_some() {
+    if way == 1 && may_restore && world.machine(machine).copy.is_some() {
         world.coverage.count("disk restored in a disaster");
         world.restore(machine);
     } else {

@@ -87,6 +87,7 @@ impl World {
             self.warnings.writes.iter().cloned().partition(is_gone);
         let unwarned = gone.iter().find(|write| {
             !has_warned
+                && !self.was_wiped_out(&write.row, write.replicas)
                 && !low_quorums::is_below_every_setting(state, write.replicas)
                 && !is_on(write, &remains)
                 && is_on(write, &|machine| given_up.contains(&machine.me.node))

@@ -5,7 +5,7 @@
 //!
 //! Notes the faults that limit the guarantees of per-key consensus (rule P17).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::record::Ballot;
 use dynamo_core::row::Row;
@@ -83,6 +83,13 @@ impl World {
         for row in lost {
             self.voiding.lost_us.entry(row).or_insert(self.now_us);
         }
+    }
+
+    /// Whether restoring these machines would leave no voter that knows of the later metadata versions.
+    pub(crate) fn are_all_voters_among(&self, machines: &BTreeSet<usize>) -> bool {
+        self.current_state()
+            .voters()
+            .all(|voter| self.position_of(voter).is_some_and(|at| machines.contains(&at)))
     }
 
     /// Records that a node drops a corrupt row.

@@ -51,6 +51,12 @@ impl World {
         times.find(|&at_us| losses.copies(at_us, at_us) >= quorum).unwrap_or(u64::MAX)
     }
 
+    /// Whether as many copies of a row were wiped as had acknowledged a write. No later commit is to blame for its loss.
+    pub(in crate::world) fn was_wiped_out(&self, row: &Row, replicas: u8) -> bool {
+        let wiped = |at: &usize| self.machine(*at).was_wiped && self.has_lost(*at, row);
+        (0..self.machines.len()).filter(wiped).count() >= replicas.into()
+    }
+
     /// Whether a machine's copy of a row has been missing since then.
     pub(in crate::world) fn has_lost_since(&self, machine: usize, row: &Row, since_us: u64) -> bool {
         self.losses_of(row).machines_since(since_us).any(|at| at == machine)
