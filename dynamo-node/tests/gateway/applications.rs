@@ -50,6 +50,7 @@ fn the_carts_of_the_manual_lose_nothing() {
     }
 
     fs::write(lab.path().join("cart.py"), example(&cluster, "python")).unwrap();
+    script(&lab, &cluster, "cart_model");
     script(&lab, &cluster, "cart_failover");
 }
 
