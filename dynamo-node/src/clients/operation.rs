@@ -31,6 +31,8 @@ pub(crate) struct Operation {
     value_bytes: usize,
     /// An update without a value, whose size is that of its members or fields.
     is_typed: bool,
+    /// A put or delete without a context.
+    is_blind: bool,
 }
 
 impl Operation {
@@ -51,13 +53,23 @@ impl Operation {
         };
         let is_typed =
             matches!(verb, Verb::Update(update) if update.operations.iter().all(|it| it.value().is_none()));
-        Some(Self { meter: Arc::clone(meter), began, name, bucket, key: key.cloned(), value_bytes, is_typed })
+        let is_blind = matches!(verb, Verb::Put(put) if put.context.is_none());
+        let meter = Arc::clone(meter);
+        Some(Self { meter, began, name, bucket, key: key.cloned(), value_bytes, is_typed, is_blind })
     }
 
     /// Starts timing a script. Its reads and writes are also timed individually.
     pub(crate) fn begin_script(meter: &Arc<Meter>, bucket: Option<BucketId>, key: Option<Key>) -> Self {
-        let meter = Arc::clone(meter);
-        Self { meter, began: Instant::now(), name: "script", bucket, key, value_bytes: 0, is_typed: false }
+        Self {
+            meter: Arc::clone(meter),
+            began: Instant::now(),
+            name: "script",
+            bucket,
+            key,
+            value_bytes: 0,
+            is_typed: false,
+            is_blind: false,
+        }
     }
 
     pub(crate) fn end_script(self, error: Option<ErrorCode>) {
@@ -105,6 +117,10 @@ impl Operation {
             // A script is charged for its Lua time, reads and writes as they happen.
             Ok(None) | Err((_, None)) => 0,
         };
+        if matches!(result, Ok(Some(Answer::Written(written))) if written.siblings > 1) {
+            tally.counts.traffic.sibling_writes += 1;
+            tally.counts.traffic.blind_sibling_writes += u64::from(self.is_blind);
+        }
         // A page of a scan is not held to the latency objective.
         if self.name != "scan" {
             tally.counts.time(self.bucket, total_us);

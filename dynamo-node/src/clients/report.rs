@@ -77,8 +77,16 @@ impl Clients {
 
     fn stats(&self, window: &Window<Counts>, now: Moment) -> ClientStats {
         let (recent, mut rate) = (window.sum(RECENT, now), window.sum(CURRENT, now).traffic);
-        let Traffic { requests, errors, rejected, bytes_in, bytes_out, work_us, .. } = &mut rate;
-        for count in [requests, errors, rejected, bytes_in, bytes_out, work_us] {
+        for count in [
+            &mut rate.requests,
+            &mut rate.errors,
+            &mut rate.rejected,
+            &mut rate.bytes_in,
+            &mut rate.bytes_out,
+            &mut rate.work_us,
+            &mut rate.sibling_writes,
+            &mut rate.blind_sibling_writes,
+        ] {
             *count = count.saturating_mul(1_000_000) / now.span_ms(CURRENT);
         }
         let mut stats = ClientStats::default();

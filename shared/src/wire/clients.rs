@@ -125,6 +125,12 @@ pub struct Traffic {
     /// The estimated CPU time on all nodes in microseconds, for comparing clients. Nodes before protocol 5 report 0.
     #[serde(default, with = "InfoSince::<5>")]
     pub work_us: u64,
+    /// Puts and deletes that left their key with siblings. Nodes before protocol 7 report 0.
+    #[serde(default, with = "InfoSince::<7>")]
+    pub sibling_writes: u64,
+    /// Those of `sibling_writes` that had no context.
+    #[serde(default, with = "InfoSince::<7>")]
+    pub blind_sibling_writes: u64,
 }
 
 impl Traffic {
@@ -136,6 +142,8 @@ impl Traffic {
         self.bytes_in = self.bytes_in.saturating_add(other.bytes_in);
         self.bytes_out = self.bytes_out.saturating_add(other.bytes_out);
         self.work_us = self.work_us.saturating_add(other.work_us);
+        self.sibling_writes = self.sibling_writes.saturating_add(other.sibling_writes);
+        self.blind_sibling_writes = self.blind_sibling_writes.saturating_add(other.blind_sibling_writes);
     }
 }
 
