@@ -13,6 +13,7 @@ use crate::id::RequestId;
 use crate::map::{ClusterMap, ConflictPolicy};
 use crate::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
 use crate::wire::conditional::UpdateTrace;
+use crate::wire::conflict::Circumstances;
 use crate::wire::inspect::Inspection;
 use crate::wire::protocol::{InfoSince, MessageSince};
 use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
@@ -102,12 +103,16 @@ pub struct Origin {
     pub wall_ms: u64,
     /// The conflict policy to write it under.
     pub policy: ConflictPolicy,
+    /// The conditions of the original write, which explain a conflict. If `None`, and on nodes before protocol 7, those of
+    /// this write are recorded.
+    #[serde(default, with = "InfoSince::<7>")]
+    pub circumstances: Option<Circumstances>,
 }
 
 impl Origin {
     /// Creates an origin.
     pub fn new(wall_ms: u64, policy: ConflictPolicy) -> Self {
-        Self { wall_ms, policy }
+        Self { wall_ms, policy, circumstances: None }
     }
 }
 

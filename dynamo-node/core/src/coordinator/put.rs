@@ -88,6 +88,10 @@ impl Put {
         let row = Row::new(request.bucket, request.key.clone());
         let list = view.preference_list(&row);
         let mut write = write_of(cx, view, &row, view.placed(&row).readers(), identity, request, settings)?;
+        if let Stamping::Backdated(origin) = identity.stamping {
+            // Not in `write_of`: a linearizable bucket must know whether this request has a context.
+            write.circumstances = origin.circumstances.unwrap_or(write.circumstances);
+        }
         // Release 0.1 does not age request ids on writes that leave no id, so its replicas would never
         // converge with ours.
         if state.protocol.supports(Feature::NeverRetriedWrites) {
