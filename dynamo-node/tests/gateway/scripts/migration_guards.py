@@ -1,5 +1,7 @@
 """An import destroys nothing unasked, and reports what the cluster will do differently."""
 
+import json
+import re
 import subprocess
 from typing import Any
 
@@ -125,6 +127,29 @@ def a_dry_run_reports_a_hyperloglog() -> None:
         assert "1 HyperLogLog, such as `visitors`" in ctl(status, "import", url, *options).stderr
 
 
+def a_dry_run_names_the_collections_near_a_limit() -> None:
+    url, old, new = pair(8)
+    old.sadd("roomy", *range(3276))
+    imported(0, url, "--dry-run")
+    old.hset("index", mapping=dict.fromkeys(range(4090), ""))
+    old.sadd("seen\x1b[2J", *range(3277))
+    old.hset("photo", "bytes", bytes(250_000))
+    message = refused(3, 8, url, "--dry-run")
+    for part in "3 collections", "`index` has 4090 of at most 4096 entries", "`photo` has 250005 of at most 262144 bytes", "`seen":
+        assert part in message, message
+    assert "roomy" not in message and "\x1b" not in message, message
+    rows = map(json.loads, ctl(3, "import", url, "--dry-run", "-o", "jsonl").stdout.splitlines())
+    same({row["key"]["utf8"] for row in rows if row.get("hint")}, {"index", "seen\x1b[2J", "photo"})
+    imported(0, url, "--dry-run", "--match", "k*")
+
+    # They fit, so an import copies them. Its advice makes room.
+    message = ctl(0, "import", url).stderr
+    assert "`index`" in message and "`photo`" in message, message
+    shell(re.findall(r"`(dynamo-ctl bucket set .*?)`", message)[0])
+    imported(0, url, "--dry-run")
+    same(new.hset("index", mapping=dict.fromkeys(range(4090, 4110), "")), 20)
+
+
 def a_file_that_overwrites_names_the_cluster() -> None:
     assert "cluster dev: this will overwrite" in shell("""echo '{"key":"a","value":"b"}' | dynamo-ctl import --update 2>&1""")
 
@@ -137,4 +162,5 @@ a_queue_stays_in_redis()
 a_closed_connection_is_reopened()
 a_dry_run_reports_eviction()
 a_dry_run_reports_a_hyperloglog()
+a_dry_run_names_the_collections_near_a_limit()
 a_file_that_overwrites_names_the_cluster()

@@ -62,6 +62,6 @@ pub(super) fn eviction(info: &ServerInfo, targets: &[Target], output: &mut Outpu
     Some(misfit(error, &hint))
 }
 
-fn misfit(error: String, hint: &str) -> Problem {
+pub(super) fn misfit(error: String, hint: &str) -> Problem {
     Problem::new(Exit::Partly, "import-partial", error).with_hint(hint)
 }

@@ -1,5 +1,6 @@
 //! `import redis://`: copies the keys of a Redis server, or compares them with the cluster's.
 
+mod fill;
 mod filter;
 mod fingerprint;
 mod fit;
@@ -136,6 +137,7 @@ pub(super) async fn run(args: &Import, url: &str, app: &mut App) -> Result<Exit,
     };
     let result = Box::pin(phases.run(app, &targets)).await;
     misfits.extend(transfer.hyperloglogs.take().map(|(example, keys)| fit::hyperloglogs(&example, keys)));
+    misfits.extend(targets.iter().filter_map(|target| transfer.nearly_full.misfit(target, !is_read_only)));
     let mut tally = transfer.finish(&mut app.output)?;
     tally.finish(began.elapsed(), result.is_ok())?;
     // After a refusal, "nothing to import" would mislead.

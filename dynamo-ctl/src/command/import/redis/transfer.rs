@@ -6,11 +6,12 @@ use dynamo_client::{Client, ScanOptions};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
 
+use super::fill::NearlyFull;
 use super::fit::HYPERLOGLOG_HINT;
 use super::plan::Differences;
 use super::read::Reader;
 use super::target::Target;
-use super::writer::Writer;
+use super::writer::{PageResults, Writer};
 use crate::command::audit::record_deletion;
 use crate::command::import::apply::{ImportOptions, LineResult};
 use crate::command::import::policy::LineOutcome;
@@ -26,7 +27,7 @@ use crate::progress::Display;
 const LOOKUP_KEYS: usize = 1_024;
 
 /// The results of a page, and its database.
-type Page = (usize, Result<Vec<LineResult>, Problem>);
+type Page = (usize, Result<PageResults, Problem>);
 
 /// What to do with the keys that only the cluster has.
 pub(super) enum Extra<'a> {
@@ -53,6 +54,7 @@ pub(super) struct Transfer<'a> {
     left_out: u64,
     /// The first such key, and their number.
     pub(super) hyperloglogs: Option<(String, u64)>,
+    pub(super) nearly_full: NearlyFull,
 }
 
 impl<'a> Transfer<'a> {
@@ -80,6 +82,7 @@ impl<'a> Transfer<'a> {
             previewed: None,
             left_out: 0,
             hyperloglogs: None,
+            nearly_full: NearlyFull::default(),
         }
     }
 
@@ -185,8 +188,8 @@ impl<'a> Transfer<'a> {
             let report = |key: Key| {
                 LineResult::of_key(name, key.as_bytes(), LineOutcome::Failed).failed(problem.clone())
             };
-            let results = self.writer.lasting(name, keys).await.into_iter().map(report).collect();
-            self.record(app, (target.database, Ok(results)))?;
+            let results: Vec<_> = self.writer.lasting(name, keys).await.into_iter().map(report).collect();
+            self.record(app, (target.database, Ok(results.into())))?;
         }
     }
 
@@ -205,7 +208,7 @@ impl<'a> Transfer<'a> {
             // The source may have got a key again since the plan.
             let keys = reader.missing(keys.to_vec()).await?;
             let deletion = self.writer.clone().delete(name.clone(), keys);
-            self.running.spawn(async move { (database, Ok(deletion.await)) });
+            self.running.spawn(async move { (database, Ok(deletion.await.into())) });
         }
         self.await_fewer_pages(app, 1).await
     }
@@ -239,9 +242,11 @@ impl<'a> Transfer<'a> {
         Ok(())
     }
 
-    fn record(&mut self, app: &mut App, (database, results): Page) -> Result<(), Problem> {
+    fn record(&mut self, app: &mut App, (database, page): Page) -> Result<(), Problem> {
+        let PageResults { results, nearly_full } = page?;
+        self.nearly_full.extend(database, nearly_full);
         let mut end = Ok(());
-        for result in results? {
+        for result in results {
             let result = LineResult { noun: "database", line: database as u64, ..result };
             self.pace_of_bytes.spend(self.began.elapsed(), result.bytes);
             if let Some(differences) = &mut self.previewed {

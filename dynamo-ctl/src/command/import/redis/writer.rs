@@ -4,12 +4,26 @@ use dynamo_client::Client;
 use shared::wire::update::Contents;
 
 use super::DEADLINE_TOLERANCE_MS;
+use super::fill::Fill;
 use super::fit::{HYPERLOGLOG_HINT, is_hyperloglog};
 use super::read::Reader;
 use crate::command::import::apply::{ImportLine, ImportOptions, LineResult, apply};
 use crate::command::import::policy::{Absent, LineOutcome};
 use crate::dump::sibling::ImportSibling;
 use crate::prelude::*;
+
+/// What became of a page of keys.
+#[derive(Default)]
+pub(super) struct PageResults {
+    pub(super) results: Vec<LineResult>,
+    pub(super) nearly_full: Vec<(Key, Fill)>,
+}
+
+impl From<Vec<LineResult>> for PageResults {
+    fn from(results: Vec<LineResult>) -> Self {
+        Self { results, nearly_full: Vec::new() }
+    }
+}
 
 #[derive(Clone)]
 pub(super) struct Writer {
@@ -19,22 +33,28 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) async fn copy(
-        &self,
-        mut reader: Reader,
-        keys: Vec<Vec<u8>>,
-    ) -> Result<Vec<LineResult>, Problem> {
-        let mut results = Vec::new();
-        for chunk in reader.measure(keys, &mut results).await? {
-            let lines = reader.fetch(chunk, &mut results).await?;
+    pub(super) async fn copy(&self, mut reader: Reader, keys: Vec<Vec<u8>>) -> Result<PageResults, Problem> {
+        let mut page = PageResults::default();
+        for chunk in reader.measure(keys, &mut page.results).await? {
+            let lines = reader.fetch(chunk, &mut page.results).await?;
             let outcomes = if reader.target.exists {
                 self.write(&lines).await
             } else {
                 lines.iter().map(new_key).collect()
             };
-            results.extend(outcomes.into_iter().zip(&lines).map(|(result, line)| self.judge(result, line)));
+            for (result, line) in outcomes.into_iter().zip(&lines) {
+                let mut result = self.judge(result, line);
+                let collection = line.siblings.iter().find_map(|version| version.collection.as_ref());
+                if let Some(fill) = collection.and_then(|it| Fill::near_limit(&reader.target, it)) {
+                    result
+                        .hint
+                        .get_or_insert_with(|| format!("{}; additions fail at the limit", fill.describe()));
+                    page.nearly_full.push((line.key.clone(), fill));
+                }
+                page.results.push(result);
+            }
         }
-        Ok(results)
+        Ok(page)
     }
 
     /// Writes once more after a conflict, since SCAN can return a key twice.
