@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use shared::error::Failure;
 use shared::key::Key;
 use shared::wire::client::{KEYS_PAGE_MAX, Put};
 
@@ -40,7 +41,14 @@ async fn end(call: &Call, output: Lines, result: Result<Value, Problem>) {
     output.end(result).await;
 }
 
+/// The core would refuse a bad `r` or `w` too, but only after the status has been sent.
+fn check_quorum(call: &Call) -> Result<(), Failure> {
+    call.backend.metadata()?.state.quorum.with(call.query.r, call.query.w)?;
+    Ok(())
+}
+
 pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
+    check_quorum(&call)?;
     let scanner = KeyScanner::new(&call.backend, call.bucket.id, call.query.after.clone())?
         .with_r(call.query.r)
         .with_prefix(&call.query.prefix);
@@ -87,6 +95,10 @@ pub(super) async fn process_lines(
     access: Access,
     mut body: Upload,
 ) -> Result<HttpResponse, Problem> {
+    // The reads and writes of a linearizable bucket ignore `r` and `w`.
+    if !call.backend.is_linearizable(call.bucket) {
+        check_quorum(&call)?;
+    }
     // Read before starting the response, or a client that waits for `100 Continue` never sends the body.
     let first = body.line(line_bytes_max(&call)).await?;
     let (mut output, response) = Lines::open(&call.backend.memory.buffers);

@@ -209,6 +209,13 @@ pub(super) async fn put(
 }
 
 pub(super) fn context(text: &str) -> Result<Context, Problem> {
+    // What JavaScript and Python make of the null context that a write returns beside siblings.
+    if matches!(text.trim(), "" | "null" | "undefined" | "None") {
+        return Err(Problem::malformed(
+            "the context is empty or null, so nothing was written; a write that leaves siblings returns no context: \
+             read the key again, merge its siblings, and send the context of that read",
+        ));
+    }
     text.trim()
         .parse()
         .map_err(|error| Problem::malformed(format!("invalid context; use one returned by a read: {error}")))

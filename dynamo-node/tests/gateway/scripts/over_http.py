@@ -67,6 +67,10 @@ for status, code, *request in [
     (415, "malformed", "PUT", key, b"x", {"Content-Encoding": "gzip"}),
     (415, "malformed", "POST", f"{bucket}/write", b"x", {"Content-Encoding": "gzip"}),
     (400, "bad-quorum", "GET", f"{key}?r=4"),
+    (400, "bad-quorum", "GET", f"{bucket}/keys?r=0"),
+    (400, "bad-quorum", "GET", f"{bucket}/keys?r=4"),
+    (400, "bad-quorum", "POST", f"{bucket}/read?r=0", b'{"key": "k"}'),
+    (400, "bad-quorum", "POST", f"{bucket}/write?w=4", b'{"key": "k", "value": "x"}'),
     (400, "context-foreign", "PUT", f"{bucket}/keys/other", b"x", seen),
     (401, "not-authorised", "GET", key, None, {"Host": "shop.example"}),
     (404, "unknown-bucket", "GET", "/v1/buckets/nope/keys/k"),
@@ -77,6 +81,13 @@ for status, code, *request in [
     answer = http(*request)
     same((answer[0], answer[1]["Content-Type"], json.loads(answer[2])["code"]), (status, "application/problem+json", code))
     shell(f"dynamo-ctl explain {code}")
+
+# A write that leaves siblings returns no context. Sending that back is a mistake, not a forgery.
+same([json.loads(http("PUT", f"{bucket}/keys/twice", value)[2])["context"] is None for value in (b"1", b"2")], [False, True])
+for missing in "null", "None", "":
+    status, _, body = http("PUT", f"{bucket}/keys/twice", b"3", {"Dynamo-Context": missing})
+    assert status == 400 and "read the key again" in json.loads(body)["detail"], body
+same(len(json.loads(http("GET", f"{bucket}/keys/twice")[2])["siblings"]), 2)
 
 # Lines as Windows saves them, one of them bad.
 keys = [f"bulk:{number}" for number in range(500)]
