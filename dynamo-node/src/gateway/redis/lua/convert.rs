@@ -24,6 +24,8 @@ pub(super) fn args(
     for index in 1..=count {
         args.push(match table.raw_get(index)? {
             Value::String(text) => copied.bytes(&text.as_bytes())?,
+            // Redis drops the sign of a negative zero, which INCR would not accept.
+            Value::Number(0.0) => Bytes::from_static(b"0"),
             other => match digits(&other) {
                 Some(digits) => digits.into(),
                 None => return Ok(None),
