@@ -17,6 +17,10 @@ const PRE_AUTH_BYTES_MAX: usize = 4096;
 /// The longest inline command, as in Redis.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
+/// Redis takes a greater count or length for a protocol error, and does not wait for the rest of the command.
+const COUNT_MAX: usize = i32::MAX as usize;
+const LENGTH_MAX: usize = 512 << 20;
+
 /// A command as the client sent it.
 pub(super) struct Request {
     pub(super) name: Bytes,
@@ -176,11 +180,15 @@ impl Decoder {
 
     /// Returns whether the command is complete.
     fn parse_line(&mut self) -> Result<bool, Error> {
-        let length = |digits: &[u8]| usize::try_from(integer(digits.strip_suffix(b"\r\n")?).ok()?).ok();
+        let length = |digits: &[u8], max: usize| {
+            let length = usize::try_from(integer(digits.strip_suffix(b"\r\n")?).ok()?).ok()?;
+            (length <= max).then_some(length)
+        };
         let mut announced = None;
         match (self.expects, self.line.as_slice()) {
             (Expects::Command, [b'*', digits @ ..]) => {
-                self.missing = length(digits).ok_or_else(|| protocol_error("invalid multibulk length"))?;
+                self.missing =
+                    length(digits, COUNT_MAX).ok_or_else(|| protocol_error("invalid multibulk length"))?;
             }
             (Expects::Command, line) => {
                 self.args =
@@ -191,7 +199,8 @@ impl Decoder {
                 }
             }
             (Expects::Length, [b'$', digits @ ..]) => {
-                announced = Some(length(digits).ok_or_else(|| protocol_error("invalid bulk length"))?);
+                announced =
+                    Some(length(digits, LENGTH_MAX).ok_or_else(|| protocol_error("invalid bulk length"))?);
             }
             (Expects::Length, _) => return Err(protocol_error("expected '$'")),
             (_, b"\r\n") => {
