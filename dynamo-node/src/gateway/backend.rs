@@ -131,7 +131,7 @@ impl Backend {
     pub(super) fn new(config: GatewayConfig, server: Arc<ServerContext>, seed: u64) -> Self {
         Self {
             memory: Memory::new(config.memory_bytes_max, Arc::clone(&server.records)),
-            stats: Stats::new(super::redis::command_count()),
+            stats: Stats::new(super::redis::command_count(), seed),
             watches: Watches::default(),
             scripts: Scripts::new(),
             endpoints: super::endpoints::Endpoints::default(),

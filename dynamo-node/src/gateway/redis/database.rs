@@ -23,7 +23,7 @@ use super::contexts::Contexts;
 use super::watch::Watch;
 use crate::gateway::GatewayConfig;
 use crate::gateway::access::{Access, Caller};
-use crate::gateway::backend::{Backend, Bucket, TIMEOUT};
+use crate::gateway::backend::{Backend, Bucket, Found, TIMEOUT};
 use crate::gateway::memory::value_bytes;
 
 /// The number of the database that stores scripts. No client can select it.
@@ -137,11 +137,16 @@ impl Database {
         Ok(Some(got))
     }
 
-    /// Reads the single value, or `None` for a collection, without recording its context as seen by the
-    /// client.
+    /// Like [`Self::fetch`], and counts as a hit or a miss.
+    pub(super) async fn look_up(&self, key: &Key) -> Result<Option<Got>, Failure> {
+        let got = self.fetch(key).await?;
+        self.backend.stats.count_lookup(exists(got.as_ref()));
+        Ok(got)
+    }
+
+    /// Reads the single value, without recording its context as seen by the client.
     pub(super) async fn peek(&self, key: &Key) -> Result<Option<Entry>, Error> {
-        let Some(got) = self.fetch(key).await?.filter(|got| !is_collection(got)) else { return Ok(None) };
-        Entry::of(&got).map_err(|Conflict(count)| siblings(key, count))
+        single_value(key, self.fetch(key).await?)
     }
 
     pub(super) fn remember_context(&self, key: &Key, context: Context) {
@@ -238,6 +243,16 @@ impl Database {
         let has_siblings = bucket.policy == ConflictPolicy::Siblings && !self.backend.is_linearizable(bucket);
         has_siblings.then(|| Token::of(bucket.id, key))
     }
+}
+
+pub(super) fn exists(got: Option<&Got>) -> bool {
+    got.is_some_and(|got| !matches!(Found::of(got), Found::Nothing))
+}
+
+/// `None` for a missing key or a collection.
+pub(super) fn single_value(key: &Key, got: Option<Got>) -> Result<Option<Entry>, Error> {
+    let Some(got) = got.filter(|got| !is_collection(got)) else { return Ok(None) };
+    Entry::of(&got).map_err(|Conflict(count)| siblings(key, count))
 }
 
 pub(super) fn is_collection(got: &Got) -> bool {

@@ -12,14 +12,14 @@ use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
 use super::database::{Database, parse_key};
 use crate::clients::{RedisSession, Tally};
 use crate::gateway::access::Access;
-use crate::gateway::backend::{Found, now_ms};
+use crate::gateway::backend::{Backend, Found, now_ms};
 use crate::gateway::memory::value_bytes;
 
 /// `CLIENT LIST` shortens names to this, which bounds its reply.
 const LISTED_NAME_BYTES_MAX: usize = 256;
 
 /// Libraries fail if a numeric field is missing. Those about the internal buffers of Redis are zero.
-fn client_line(tally: &Tally, name_bytes_max: usize) -> String {
+fn client_line(backend: &Backend, tally: &Tally, name_bytes_max: usize) -> String {
     let RedisSession { id, name, database, is_resp3, command } = &tally.redis;
     let name = name.as_deref().unwrap_or_default();
     let name = String::from_utf8_lossy(name.get(..name_bytes_max).unwrap_or(name));
@@ -27,8 +27,9 @@ fn client_line(tally: &Tally, name_bytes_max: usize) -> String {
     let user = tally.id.credential.name().map_or("default", |name| name.as_str());
     let (from, resp) = (tally.from, 2 + u8::from(*is_resp3));
     let command = command.map_or_else(|| "NULL".to_owned(), str::to_lowercase);
+    let local = backend.config.redis_listen.map(|address| address.to_string()).unwrap_or_default();
     format!(
-        "id={id} addr={from} name={name} age={age} idle={idle} flags=N db={database} sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0 \
+        "id={id} addr={from} laddr={local} name={name} age={age} idle={idle} flags=N db={database} sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0 \
          argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={command} user={user} redir=-1 resp={resp}\n"
     )
 }
@@ -36,7 +37,7 @@ fn client_line(tally: &Tally, name_bytes_max: usize) -> String {
 pub(super) fn client_info(database: &Database) -> Reply {
     let mut tally = database.caller.meter.tally();
     (tally.redis.command, tally.active_ms) = (Some("client|info"), now_ms());
-    Reply::text(client_line(&tally, usize::MAX))
+    Reply::text(client_line(&database.backend, &tally, usize::MAX))
 }
 
 /// A token that is restricted to some buckets sees only its own connections.
@@ -60,7 +61,7 @@ pub(super) fn client_list(database: &Database, args: &[Bytes]) -> Outcome {
     backend.clients().collect(|tally| {
         let is_wanted = ids.is_empty() || ids.contains(&tally.redis.id.cast_signed());
         if tally.id.port == Port::Redis && is_wanted && (can_access_all || tally.id.credential == own) {
-            text.push_str(&client_line(tally, LISTED_NAME_BYTES_MAX));
+            text.push_str(&client_line(backend, tally, LISTED_NAME_BYTES_MAX));
         }
     });
     Ok(Reply::text(text))

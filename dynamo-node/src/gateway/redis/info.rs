@@ -55,7 +55,10 @@ fn server(backend: &Backend) -> Vec<String> {
         "server_name:dynamo".to_owned(),
         format!("dynamo_version:{}", env!("CARGO_PKG_VERSION")),
         format!("dynamo_ready:{}", u8::from(backend.lifecycle().unready().is_none())),
+        format!("arch_bits:{}", usize::BITS),
         format!("process_id:{}", std::process::id()),
+        format!("run_id:{}", backend.stats.run_id),
+        format!("tcp_port:{}", backend.config.redis_listen.map_or(0, |address| address.port())),
         format!("uptime_in_seconds:{uptime}"),
         format!("uptime_in_days:{}", uptime / 86_400),
     ]
@@ -74,6 +77,7 @@ fn memory(backend: &Backend) -> Vec<String> {
     let resident =
         resident_bytes().map(|bytes| [format!("used_memory:{bytes}"), format!("used_memory_rss:{bytes}")]);
     let rest = [
+        "maxmemory:0".to_owned(),
         "maxmemory_policy:noeviction".to_owned(),
         format!("dynamo_gateway_memory:{}", backend.memory.used()),
         format!("dynamo_gateway_memory_max:{}", backend.memory.limit()),
@@ -92,6 +96,8 @@ fn stats(backend: &Backend) -> Vec<String> {
         format!("total_commands_processed:{}", backend.stats.commands.load(Relaxed)),
         format!("evicted_clients:{}", backend.stats.evicted.load(Relaxed)),
         "evicted_keys:0".to_owned(),
+        format!("keyspace_hits:{}", backend.stats.hits.load(Relaxed)),
+        format!("keyspace_misses:{}", backend.stats.misses.load(Relaxed)),
     ]
 }
 

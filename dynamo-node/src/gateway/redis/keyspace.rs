@@ -56,7 +56,10 @@ async fn type_of(database: &Database, key: &Key) -> Result<Option<DataType>, Err
 pub(super) async fn exists(database: &Database, args: &[Bytes]) -> Outcome {
     let mut count = 0;
     for keys in parse_keys::<Vec<_>>(args)?.chunks(CONCURRENCY_MAX) {
-        count += try_join_all(keys.iter().map(|key| type_of(database, key))).await?.iter().flatten().count();
+        for found in try_join_all(keys.iter().map(|key| type_of(database, key))).await? {
+            database.backend.stats.count_lookup(found.is_some());
+            count += usize::from(found.is_some());
+        }
     }
     Ok(Reply::number(count))
 }

@@ -12,7 +12,7 @@ use shared::wire::update::{Contents, Operation, Output, SetCondition, Update, Ve
 
 use super::call::{Call, Combine};
 use super::codec::{self, Error, Outcome};
-use super::database::Database;
+use super::database::{Database, exists};
 use super::transaction::abort_at_limit;
 use crate::gateway::backend::Bucket;
 
@@ -95,6 +95,7 @@ impl Database {
         for call in calls {
             // The caller accounts for a single reply.
             held.grow(outcomes.last().map_or(0, codec::size))?;
+            self.backend.stats.count_lookup(exists(got.as_ref()));
             let outcome = call.apply(&self.name, key, &mut draft);
             is_seen |= call.operation == Operation::Get && outcome.is_ok();
             outcomes.push(outcome);
@@ -116,6 +117,9 @@ impl Database {
     }
 
     fn evaluate(&self, key: &Key, call: &Call, got: Option<&Got>) -> Outcome {
+        if returns_old(&call.operation) {
+            self.backend.stats.count_lookup(exists(got));
+        }
         call.apply(&self.name, key, &mut self.draft(got)?)
     }
 
@@ -156,6 +160,12 @@ impl Database {
         let aborts_at_limit = matches!(mode, Mode::Transaction | Mode::IfVersion(_));
         update.aborts_at_limit = aborts_at_limit;
         let updated = self.backend.update(update).await?;
+        // The results of other reads do not tell whether the key exists.
+        for (call, result) in calls.iter().zip(&updated.results) {
+            if call.operation == Operation::Get || returns_old(&call.operation) {
+                self.backend.stats.count_lookup(!matches!(result, Ok(Output::Absent)));
+            }
+        }
         let is_seen =
             calls.iter().zip(&updated.results).any(|(call, result)| match (&call.operation, result) {
                 (_, Err(_) | Ok(Output::Flag(false))) => false,

@@ -12,6 +12,9 @@ use crate::gateway::backend::{Backend, now_ms};
 /// The version reported to clients, which use it to choose their handshake.
 pub(super) const REDIS_VERSION: &str = "7.2.0";
 
+/// The latest 1,024 slow requests, and the three slowest of each of 900 seconds.
+const SLOW_LOG_ENTRIES_MAX: &str = "3724";
+
 pub(super) fn ping(args: &[Bytes]) -> Outcome {
     match args {
         [] => Ok(Reply::Status("PONG")),
@@ -42,11 +45,13 @@ pub(super) fn config(backend: &Backend, args: &[Bytes]) -> Outcome {
     let settings = [
         ("save", ""),
         ("appendonly", "yes"),
+        ("maxmemory", "0"),
         ("maxmemory-policy", "noeviction"),
         ("databases", &databases),
         ("timeout", &timeout),
         ("maxclients", &connections),
         ("slowlog-log-slower-than", &slow_us),
+        ("slowlog-max-len", SLOW_LOG_ENTRIES_MAX),
     ];
     let wanted = settings
         .into_iter()

@@ -14,7 +14,7 @@ use shared::wire::update::{Operation, SetCondition};
 use super::CONCURRENCY_MAX;
 use super::call::{Call, Format};
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, is_collection, parse_key, parse_keys};
+use super::database::{Database, is_collection, parse_key, parse_keys, single_value};
 use super::expiry::{Unit, parse_expiry_option};
 use crate::gateway::backend::Found;
 
@@ -83,7 +83,7 @@ pub(super) async fn get_many(database: &Database, args: &[Bytes]) -> Outcome {
     let bytes = AtomicUsize::new(0);
     for keys in keys.chunks(CONCURRENCY_MAX) {
         let reads = keys.iter().map(|key| async {
-            let entry = database.peek(key).await?;
+            let entry = single_value(key, database.look_up(key).await?)?;
             let (value, context) =
                 entry.as_ref().map_or((0, 0), |entry| (entry.value.len(), entry.context.as_bytes().len()));
             if bytes.fetch_add(value, Relaxed) + value > BYTES_MAX {
@@ -124,7 +124,7 @@ pub(super) async fn set_many(database: &Database, args: &[Bytes]) -> Outcome {
 /// `DYNAMO.GET key`: the context, then every sibling; nil for a deletion.
 pub(super) async fn get_siblings(database: &Database, args: &[Bytes]) -> Outcome {
     let key = parse_key(args)?;
-    let Some(got) = database.fetch(&key).await? else { return Ok(Reply::Array(vec![Reply::text("")])) };
+    let Some(got) = database.look_up(&key).await? else { return Ok(Reply::Array(vec![Reply::text("")])) };
     if is_collection(&got) {
         return Err(Error::wrong_type());
     }

@@ -1,5 +1,6 @@
 """The same commands go to a real Redis and to the cluster. They have to answer alike, in RESP2 and RESP3."""
 
+import re
 import shlex
 
 import redis
@@ -105,6 +106,10 @@ for word in [*INLINE.strip().splitlines(), "x" * 5000]:
     sent = f"\r\n ECHO\t{word}\r\nQUIT\n".encode()
     same(exchange(port("redis", 1), sent), exchange(SOCKET, sent))
 
+# Lengths that no command can have are refused at once.
+for sent in b"*2147483648\r\n", b"*1\r\n$536870913\r\n":
+    same(exchange(port("redis", 1), sent), exchange(SOCKET, sent))
+
 nodes = [redis.Redis(port=port("redis", node), client_name="test", socket_timeout=50) for node in [1, 2, 3, 4]]
 assert nodes[0].info()["role"] == "master" and nodes[0].command()["get"]["arity"] == 2
 # What `redis-cli --stat` prints, and what redis-py 5 requires of CLIENT INFO.
@@ -112,6 +117,32 @@ info = nodes[0].info()
 assert all(info[name] > 0 for name in ["used_memory", "connected_clients", "total_commands_processed", "total_connections_received"]), info
 same(info["blocked_clients"], 0)
 assert {"id", "age", "idle", "db", "sub", "psub", "multi", "qbuf", "qbuf-free", "obl", "argv-mem", "oll", "omem", "tot-mem"} <= set(nodes[0].client_info())
+
+# What redis-py's tests and the Prometheus exporter read.
+same((info["arch_bits"], info["maxmemory"], info["tcp_port"]), (64, 0, port("redis", 1)))
+same(len({node.info()["run_id"] for node in nodes * 2}), 4)
+same(set(nodes[0].config_get("maxmemory", "slowlog-max-len")), {"maxmemory", "slowlog-max-len"})
+same({client["laddr"] for client in nodes[0].client_list()}, {f"127.0.0.1:{port('redis', 1)}"})
+
+
+def lookups(link):
+    return [int(count) for count in re.findall(rb"keyspace_(?:hits|misses):(\d+)", link.ask(["INFO", "stats"])[0][1])]
+
+
+def counted_by(link, commands):
+    before = lookups(link)
+    link.ask(*(command.split() for command in commands.split(";")))
+    return [after - earlier for after, earlier in zip(lookups(link), before, strict=True)]
+
+
+links = [Link(address, 2) for address in [port("redis", 1), None]]
+for commands in [
+    "SET hit 1", "HSET hash f 1", "INCR hit", "GET hit", "GET miss", "GET hit; GET hit; GET miss", "MGET hit miss hash", "EXISTS hit miss",
+    "TTL hit", "HGET hash f", "HGET hash other", "HGET miss f", "SMEMBERS miss", "GETEX hit EX 500", "GETEX miss EX 500", "GETSET hit 2",
+    "INCR hit; GET hit", "MULTI; GET hit; STRLEN hit; GET miss; EXEC", "GETDEL hit", "GET hit", "DEL hash",
+]:
+    same(*[(commands, counted_by(link, commands)) for link in links])
+
 for number in range(100):
     nodes[number % 4].set("turn", number)
     same(int(nodes[number % 3].get("turn")), number)
@@ -122,6 +153,9 @@ while cursor != 0:
     cursor, keys = nodes[len(found) % 4].scan(cursor or 0, match="scan:*", count=7)
     found += keys
 same((len(found), len(set(found))), (300, 300))
+
+# Redis before 7.2 writes -0.
+same(nodes[0].eval("redis.call('set', KEYS[1], ARGV[1] * -1) return redis.call('incr', KEYS[1])", 1, "zero", 0), 1)
 
 assert "one key only" in error_of(lambda: nodes[0].msetnx({"lock": 1, "count": 1}))
 assert "is not supported" in error_of(nodes[0].pipeline().set("half", 1).lpush("count", 1).execute)

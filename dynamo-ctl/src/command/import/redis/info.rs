@@ -93,7 +93,11 @@ impl ServerInfo {
         Some(defect)
     }
 
+    /// `None` for a Dynamo cluster: its keys and cursors outlive a node, and a load balancer may choose any.
     pub(super) fn run_id(&self) -> Option<&str> {
+        if self.is("server_name", "dynamo") {
+            return None;
+        }
         self.fields.get("run_id").map(String::as_str)
     }
 
@@ -226,6 +230,12 @@ mod tests {
              cmdstat_hpttl:calls=5\r\ncmdstat_xinfo|stream:calls=3\r\ncmdstat_xinfo|groups:calls=4,usec=1",
         );
         assert_eq!(info.unsupported_commands(), [UnsupportedCommand { name: "XINFO".to_owned(), calls: 7 }]);
+    }
+
+    #[test]
+    fn another_node_of_a_dynamo_cluster_is_not_a_restarted_source() {
+        assert_eq!(ServerInfo::parse("run_id:a").run_id(), Some("a"));
+        assert_eq!(ServerInfo::parse("run_id:a\r\nserver_name:dynamo").run_id(), None);
     }
 
     #[test]
