@@ -7,6 +7,7 @@ use shared::id::Name;
 use shared::wire::clients::{ClientId, Credential, Port, Traffic};
 
 use super::counts::Counts;
+use super::service::ServiceLog;
 use super::top::{Key, TRACKED_MAX, Top};
 use super::window::{Moment, Window};
 use super::{ErrorKey, Tally, work};
@@ -29,6 +30,7 @@ pub(super) struct Ledger {
     /// Prometheus would see as traffic.
     pub(super) labelled: BTreeMap<(Port, Credential), (Traffic, u64)>,
     pub(super) refused_commands: BTreeMap<&'static str, u64>,
+    pub(super) service: ServiceLog,
 }
 
 #[derive(Debug, Default)]
@@ -66,6 +68,7 @@ impl Key for (ClientId, ErrorKey) {
 impl Ledger {
     /// Empties a tally into the totals.
     pub(super) fn take(&mut self, tally: &mut Tally, now: Moment) {
+        self.service.add(&std::mem::take(&mut tally.service), now);
         let (mut counts, id) = (std::mem::take(&mut tally.counts), &tally.id);
         counts.traffic.work_us += work::of_traffic(&counts.traffic);
         let traffic = counts.traffic;

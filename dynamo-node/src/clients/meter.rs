@@ -11,6 +11,7 @@ use bytes::Bytes;
 use shared::error::ErrorCode;
 use shared::id::{BucketId, Name};
 use shared::wire::clients::{ClientId, Credential, Port};
+use shared::wire::service::ServiceReport;
 
 use super::counts::Counts;
 use super::{Clients, lock};
@@ -82,14 +83,23 @@ pub(crate) struct Tally {
     pub(crate) active_ms: u64,
     pub(crate) redis: RedisSession,
     pub(super) counts: Counts,
+    pub(super) service: ServiceReport,
     pub(super) errors: Vec<(ErrorKey, u64, Option<String>)>,
 }
 
 impl Tally {
     pub(super) fn new(credential: Credential, from: SocketAddr, port: Port) -> Self {
         let (id, now_ms) = (ClientId::new(credential, Some(from.ip().to_canonical()), port), wall().0);
-        let (redis, counts, errors) = Default::default();
-        Self { id, from, opened_ms: now_ms, active_ms: now_ms, redis, counts, errors }
+        Self {
+            id,
+            from,
+            opened_ms: now_ms,
+            active_ms: now_ms,
+            redis: RedisSession::default(),
+            counts: Counts::default(),
+            service: ServiceReport::default(),
+            errors: Vec::new(),
+        }
     }
 
     /// Counts requests that succeeded or failed together.

@@ -7,6 +7,7 @@
 //! | `work` | estimates what a request costs |
 //! | `ledger`, `top`, `window`, `counts` | the node's bounded totals |
 //! | `report`, `metrics` | the same for tools and for Prometheus |
+//! | `service` | how many requests succeeded in time |
 //! | `key_sample` | the clients of hot keys |
 //! | `slow_log` | the slow requests |
 //! | `tokens` | rate limits, and the names of revoked tokens |
@@ -21,6 +22,7 @@ mod meter;
 mod metrics;
 mod operation;
 mod report;
+mod service;
 mod slow_log;
 #[cfg(test)]
 mod tests;
@@ -46,6 +48,7 @@ use self::key_sample::KeySample;
 use self::ledger::Ledger;
 pub(crate) use self::meter::{ErrorKey, Meter, RedisSession, Tally};
 pub(crate) use self::operation::Operation;
+pub(crate) use self::service::RequestKind;
 use self::slow_log::SlowLog;
 use self::tokens::Tokens;
 use self::window::Moment;
@@ -104,10 +107,13 @@ impl Clients {
         );
         metadata.mark_changed();
         loop {
+            let began = Instant::now();
             tokio::select! {
+                () = tokio::time::sleep(service::PULSE) => {}
                 _ = seconds.tick() => self.collect(|_| {}),
                 Ok(()) = metadata.changed() => self.adopt_tokens(),
             }
+            self.pulse(began.elapsed());
         }
     }
 
@@ -129,7 +135,7 @@ impl Clients {
     }
 
     fn flush(&self, tally: &mut Tally, now: Moment) {
-        if !tally.counts.is_empty() {
+        if !tally.counts.is_empty() || tally.service.has_clients() {
             lock(&self.ledger).take(tally, now);
         }
     }
@@ -172,6 +178,7 @@ impl Clients {
     pub(crate) fn refused_connection(&self, port: Port, from: SocketAddr) {
         let (mut tally, now) = (Tally::new(Credential::Anonymous, from, port), self.now());
         tally.count(1, Some(ErrorKey::new(ErrorCode::ConnectionLimit, None).into()));
+        tally.service.refused_connections = 1;
         let mut ledger = lock(&self.ledger);
         ledger.take(&mut tally, now);
         ledger.ports.entry(port).or_default().refused.add(&1, now);

@@ -12,7 +12,7 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::slowlog::{SlowRequest, Timing};
 
 use super::key_sample::{Sampled, is_sampled};
-use super::{ErrorKey, Meter, work};
+use super::{ErrorKey, Meter, RequestKind, work};
 use crate::clocks::wall;
 
 /// The slow log and the key sample truncate keys to this length.
@@ -97,6 +97,15 @@ impl Operation {
         self.record(self.outcome(result), timing.unwrap_or_default(), !is_redirect, bytes_out);
     }
 
+    /// `None` for scans, and for scripts, whose reads and writes count by themselves.
+    fn kind(&self) -> Option<RequestKind> {
+        match self.name {
+            "get" => Some(RequestKind::Read),
+            "put" | "delete" | "update" => Some(RequestKind::Write),
+            _ => None,
+        }
+    }
+
     fn outcome<'a>(&self, result: &'a Result<Answer, Failure>) -> Outcome<'a> {
         result.as_ref().map(Some).map_err(|failure| match failure.kind() {
             ErrorCode::ValueTooLong if self.is_typed && self.value_bytes > 0 => {
@@ -124,6 +133,13 @@ impl Operation {
         // A page of a scan is not held to the latency objective.
         if self.name != "scan" {
             tally.counts.time(self.bucket, total_us);
+        }
+        match (self.kind(), result) {
+            // Another node will answer it.
+            (None, _) | (_, Ok(Some(Answer::Outranked(_)))) => {}
+            (Some(kind), Ok(_)) => kind.count_success(&mut tally.service, total_us),
+            (Some(kind), Err((code, _))) if is_request => kind.count_error(&mut tally.service, 1, code),
+            (Some(_), Err(_)) => {}
         }
         if is_request {
             let error = result.err().map(|(code, failure)| {

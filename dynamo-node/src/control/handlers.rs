@@ -27,6 +27,7 @@ const START_CHECK_WAIT: Duration = Duration::from_secs(5);
 pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
     match query {
         Query::Clients => to.send(Ok(Report::Clients(server.clients.report()))),
+        Query::Service { seconds } => to.send(Ok(Report::Service(server.clients.service(*seconds)))),
         Query::SlowLog(query) => to.send(Ok(Report::SlowLog(server.clients.slow_log.page(query)))),
         Query::Renewal => to.send(
             server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),

@@ -17,7 +17,7 @@ use shared::wire::clients::Credential;
 
 use super::backend::{Backend, now_ms};
 use crate::audit;
-use crate::clients::Meter;
+use crate::clients::{Meter, RequestKind};
 use crate::pauses::Epoch;
 
 /// The client on a gateway connection.
@@ -57,6 +57,15 @@ pub(super) enum Auth {
 pub(super) enum Access {
     Read,
     Write,
+}
+
+impl From<Access> for RequestKind {
+    fn from(access: Access) -> Self {
+        match access {
+            Access::Read => Self::Read,
+            Access::Write => Self::Write,
+        }
+    }
 }
 
 impl Caller {

@@ -50,6 +50,7 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 10] {
         Query::Declarations,
         Query::Background,
         Query::Conditional,
+        Query::Service { seconds: 60 },
         Query::Clients,
         Query::SlowLog(SlowLogQuery::default()),
         plan(Some(1)),

@@ -25,6 +25,7 @@ use super::protocol::{MessageSince, Protocol, UnitSince};
 use super::repair::{QuarantinePage, RepairStatus, Scope};
 use super::replication::{PlanQuery, ReplicationReport};
 use super::scan::{RecordPage, RecordScan};
+use super::service::ServiceReport;
 use super::settings::{BucketConfig, BucketConfigPatch, ClusterConfig, Declarations};
 use super::slowlog::{SlowLogPage, SlowLogQuery};
 use super::status::Whoami;
@@ -178,6 +179,13 @@ pub enum Query {
     /// The live records in this node's own store and hints, without a quorum. A node that has been removed responds too.
     #[doc(hidden)]
     StoredRecords(#[serde(with = "MessageSince::<7>")] RecordScan),
+    /// How the node has served its own clients.
+    #[doc(hidden)]
+    Service {
+        /// How far to look back, at most.
+        #[serde(with = "MessageSince::<7>")]
+        seconds: u32,
+    },
 }
 
 /// The result of a [`Query`].
@@ -264,6 +272,9 @@ pub enum Report {
     /// The response to [`Query::StoredRecords`]. A corrupt record has no value.
     #[doc(hidden)]
     StoredRecords(#[serde(with = "MessageSince::<7>")] RecordPage),
+    /// The response to [`Query::Service`].
+    #[doc(hidden)]
+    Service(#[serde(with = "MessageSince::<7>")] ServiceReport),
 }
 
 /// The response to a [`Query`].
@@ -293,7 +304,7 @@ from_report! { |contents| contents;
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
     Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
     Declarations: Declarations, StartCheck: StartCheck, Warnings: Vec<RepeatedWarning>,
-    StoredRecords: RecordPage,
+    StoredRecords: RecordPage, Service: ServiceReport,
 }
 
 from_report! { |boxed| *boxed;

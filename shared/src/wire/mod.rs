@@ -31,6 +31,8 @@ pub mod repair;
 pub mod replication;
 pub mod rpc;
 pub mod scan;
+#[doc(hidden)]
+pub mod service;
 pub mod settings;
 pub mod slowlog;
 pub mod status;

@@ -58,7 +58,7 @@ pub(super) use self::watch::Watches;
 use super::access::{Access, Auth, Caller};
 use super::backend::{Backend, Bucket};
 use super::memory::{CHECK_INTERVAL, EVICTED};
-use crate::clients::ErrorKey;
+use crate::clients::{ErrorKey, RequestKind};
 
 const OPENAPI: &str = include_str!("openapi.json");
 
@@ -74,6 +74,7 @@ struct Call {
     caller: Caller,
     name: Name,
     bucket: Bucket,
+    access: Access,
     query: Query,
 }
 
@@ -90,7 +91,7 @@ impl Call {
         caller.authorise(backend, access, &name)?;
         let query = Query::parse(query, parameters)?;
         let bucket = backend.find_bucket(&name).await?;
-        Ok(Self { backend: Arc::clone(backend), caller: caller.clone(), name, bucket, query })
+        Ok(Self { backend: Arc::clone(backend), caller: caller.clone(), name, bucket, access, query })
     }
 
     /// Counts a part of a streamed response as a request of its own.
@@ -100,6 +101,9 @@ impl Call {
             .as_ref()
             .map(|Failed(code, detail)| ErrorKey::new(*code, Some(self.bucket.id)).with_message(detail));
         self.caller.meter.count(1, error);
+        if let Some(Failed(code, _)) = &failed {
+            self.caller.meter.count_error(self.access.into(), 1, *code);
+        }
     }
 
     /// Rechecks access during a long request, since the token may have been revoked.
@@ -171,6 +175,7 @@ async fn respond(
         response.map(render::boxed)
     } else {
         let (meter, uri) = (Arc::clone(&caller.meter), request.uri().clone());
+        let kind = kind_of(request.method(), uri.path());
         let response = match admit(&backend, caller, request.headers()).await {
             Ok(caller) => match caller.charge(&backend, 1) {
                 Ok(()) => Box::pin(route(&backend, caller, request, hung_up))
@@ -184,6 +189,9 @@ async fn respond(
         let failed = response.extensions().get();
         meter
             .count(1, failed.map(|Failed(code, detail)| ErrorKey::new(*code, bucket()).with_message(detail)));
+        if let (Some(kind), Some(Failed(code, _))) = (kind, failed) {
+            meter.count_error(kind, 1, *code);
+        }
         backend.clients().http_response(response.status().as_u16());
         // A load balancer can move only a new connection to another node.
         if response.status().is_server_error() && backend.lifecycle().wants_relief() {
@@ -193,6 +201,18 @@ async fn respond(
         }
     };
     Ok(with_header(with_header(response, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
+}
+
+/// `None` unless the request reads or writes keys by name.
+fn kind_of(method: &Method, path: &str) -> Option<RequestKind> {
+    let mut segments = path.strip_prefix("/v1/buckets/")?.splitn(3, '/').skip(1);
+    match (segments.next()?, segments.next()) {
+        ("read", None) => Some(RequestKind::Read),
+        ("write", None) => Some(RequestKind::Write),
+        (_, None) => None,
+        (_, Some(_)) if matches!(*method, Method::GET | Method::HEAD) => Some(RequestKind::Read),
+        (_, Some(_)) => Some(RequestKind::Write),
+    }
 }
 
 /// Only invalid credentials get a 401. A node that cannot check them returns an error to retry on another

@@ -11,7 +11,7 @@ use super::database::Database;
 use super::decoder::Request;
 use super::session::Session;
 use super::table::{COMMANDS, Run, known_name};
-use crate::clients::ErrorKey;
+use crate::clients::{ErrorKey, RequestKind};
 
 /// Libraries and monitoring tools try these, and carry on after an error.
 const PROBES: &str =
@@ -97,11 +97,25 @@ impl Running {
         self.began.get_or_insert_with(Instant::now);
     }
 
+    /// `None` unless the command reads or writes keys by name. A transaction counts as a write.
+    fn kind(&self) -> Option<RequestKind> {
+        let command = COMMANDS.get(self.index?)?;
+        if self.name == "exec" {
+            return Some(RequestKind::Write);
+        }
+        (command.last_key != 0 || matches!(command.run, Run::Script)).then(|| command.access.into())
+    }
+
     pub(super) fn end(self, outcome: &Outcome) {
         let stats = &self.database.backend.stats;
         if let Some(command) = self.index.and_then(|index| stats.by_command.get(index)) {
             let elapsed = self.began.map(|began| began.elapsed()).unwrap_or_default();
             command.record(elapsed, self.is_rejected, outcome.is_err());
+        }
+        if let (Some(kind), Some(code)) =
+            (self.kind(), first_error(self.name, outcome).and_then(|it| it.code))
+        {
+            self.database.caller.meter.count_error(kind, self.cost.into(), code);
         }
         let error = first_error(self.name, outcome).and_then(|error| {
             stats.errors.fetch_add(1, Relaxed);

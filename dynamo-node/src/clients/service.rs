@@ -1,0 +1,164 @@
+//! The outcomes of the node's own requests, by second, for as long as telemetry is kept.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use shared::error::ErrorCode;
+use shared::wire::service::{Outcomes, ServiceReport, TARGET_US};
+use shared::wire::telemetry::Resolution;
+
+use super::window::Moment;
+use super::{Clients, Meter, lock};
+
+/// How often the runtime checks that it is running.
+pub(super) const PULSE: Duration = Duration::from_millis(100);
+
+/// Errors that say what a key holds. The operation behind them succeeded.
+const ANSWERS: [ErrorCode; 6] = [
+    ErrorCode::NotFound,
+    ErrorCode::PreconditionFailed,
+    ErrorCode::Siblings,
+    ErrorCode::WrongType,
+    ErrorCode::NotAnInteger,
+    ErrorCode::Overflow,
+];
+
+/// Whether a request reads or writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RequestKind {
+    Read,
+    Write,
+}
+
+impl RequestKind {
+    fn of(self, report: &mut ServiceReport) -> &mut Outcomes {
+        match self {
+            Self::Read => &mut report.reads,
+            Self::Write => &mut report.writes,
+        }
+    }
+
+    pub(super) fn count_success(self, report: &mut ServiceReport, took_us: u64) {
+        let outcomes = self.of(report);
+        if took_us > TARGET_US {
+            outcomes.late += 1;
+        } else {
+            outcomes.timely += 1;
+        }
+    }
+
+    pub(super) fn count_error(self, report: &mut ServiceReport, requests: u64, code: ErrorCode) {
+        if !ANSWERS.contains(&code) {
+            self.of(report).failed += requests;
+        }
+    }
+}
+
+/// Idle seconds take no space.
+#[derive(Debug, Default)]
+pub(super) struct ServiceLog {
+    /// Each with the uptime at its start, oldest first.
+    slots: VecDeque<(u64, ServiceReport)>,
+    /// The older counts, in slots of ten seconds.
+    older: VecDeque<(u64, ServiceReport)>,
+}
+
+impl ServiceLog {
+    pub(super) fn add(&mut self, counts: &ServiceReport, now: Moment) {
+        if *counts == ServiceReport::default() {
+            return;
+        }
+        let second = now.uptime_ms / 1_000;
+        add_to(&mut self.slots, second, counts);
+        let has_expired =
+            |resolution: Resolution, at: u64| at + resolution.kept() * resolution.seconds() < second;
+        while let Some((at, old)) = self.slots.pop_front_if(|(at, _)| has_expired(Resolution::Second, *at)) {
+            add_to(&mut self.older, at - at % Resolution::Ten.seconds(), &old);
+        }
+        while self.older.pop_front_if(|(at, _)| has_expired(Resolution::Ten, *at)).is_some() {}
+    }
+
+    fn sum(&self, seconds: u32, now: Moment) -> ServiceReport {
+        let from = (now.uptime_ms / 1_000).saturating_sub(seconds.into());
+        let newest_first = self.slots.iter().rev().chain(self.older.iter().rev());
+        let mut sum = ServiceReport::default();
+        for (at, counts) in newest_first.take_while(|(at, _)| *at >= from) {
+            sum.absorb(counts);
+            let troubles =
+                counts.reads.missed() + counts.writes.missed() + counts.stalls + counts.refused_connections;
+            if troubles > 0 {
+                sum.calm_ms.get_or_insert(now.uptime_ms.saturating_sub((at + 1) * 1_000));
+            }
+        }
+        sum
+    }
+}
+
+/// Threads read the clock before they take the ledger's lock, so `at` can be just before the last slot.
+fn add_to(slots: &mut VecDeque<(u64, ServiceReport)>, at: u64, counts: &ServiceReport) {
+    match slots.back_mut() {
+        Some((last, sum)) if *last >= at => sum.absorb(counts),
+        _ => slots.push_back((at, *counts)),
+    }
+}
+
+impl Clients {
+    /// The response to `Query::Service`. It lacks the running second, since collecting locks every connection.
+    pub(crate) fn service(&self, seconds: u32) -> ServiceReport {
+        lock(&self.ledger).service.sum(seconds, self.now())
+    }
+
+    /// Records the time between two pulses. A stall begins, on average, halfway between them.
+    pub(super) fn pulse(&self, gap: Duration) {
+        if gap >= Duration::from_micros(TARGET_US) + PULSE / 2 {
+            let stall = ServiceReport { stalls: 1, ..ServiceReport::default() };
+            lock(&self.ledger).service.add(&stall, self.now());
+        }
+    }
+}
+
+impl Meter {
+    /// Counts gateway requests that ended with an error. Successes are counted by their operations.
+    pub(crate) fn count_error(&self, kind: RequestKind, requests: u64, code: ErrorCode) {
+        kind.count_error(&mut self.tally().service, requests, code);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(second: u64) -> Moment {
+        Moment { uptime_ms: second * 1_000, wall_ms: 0 }
+    }
+
+    #[test]
+    fn errors_are_misses_unless_they_describe_the_key() {
+        let mut report = ServiceReport::default();
+        for code in
+            [ErrorCode::NotFound, ErrorCode::PreconditionFailed, ErrorCode::Busy, ErrorCode::OverQuota]
+        {
+            RequestKind::Write.count_error(&mut report, 1, code);
+        }
+        RequestKind::Write.count_success(&mut report, TARGET_US);
+        RequestKind::Write.count_success(&mut report, TARGET_US + 1);
+        assert_eq!(report.writes, Outcomes { timely: 1, late: 1, failed: 2 });
+    }
+
+    #[test]
+    fn any_period_of_the_last_six_hours_can_be_summed() {
+        let mut log = ServiceLog::default();
+        for second in 0..30_000 {
+            let failed = u64::from(second == 29_969);
+            let writes = Outcomes { timely: 1, late: 0, failed };
+            log.add(&ServiceReport { writes, ..ServiceReport::default() }, at(second));
+        }
+        let sum = |seconds| log.sum(seconds, at(30_000));
+        assert_eq!(sum(10).writes, Outcomes { timely: 10, late: 0, failed: 0 });
+        assert_eq!(sum(10).calm_ms, None);
+        assert_eq!(sum(60).calm_ms, Some(30_000));
+        assert_eq!(sum(3_600).writes.timely, 3_600);
+        assert_eq!(sum(u32::MAX).writes.timely, 6 * 3_600);
+        assert!(log.slots.len() + log.older.len() < 3_100);
+    }
+}
