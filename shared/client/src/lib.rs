@@ -107,6 +107,8 @@ mod tests;
 pub mod trace;
 pub mod types;
 pub mod update;
+#[doc(hidden)]
+pub mod verdict;
 pub mod zones;
 
 pub use admin::Administrator;

@@ -204,7 +204,7 @@ checks! {
         "`dynamo-ctl latency` counts the failures; application errors give the reason.",
         "Fix the finding it is listed under. Otherwise the usual causes are overload and invalid requests.";
     Objective "objective":
-        "The p99 latency exceeds the alert threshold, which is named `objective`.",
+        "Fewer than 99.9% of requests succeed within 300 ms, a node with clients keeps stalling, or the p99 latency exceeds the alert threshold, which is named `objective`.",
         "`dynamo-ctl slowlog` shows where slow requests spent their time; `latency --by replica` shows which replica is slow.",
         "Fix the slow host, or add a node.";
     Notice "notice":

@@ -16,6 +16,7 @@ use shared::wire::operation::{Operation, Transfer};
 use shared::wire::plan::Change;
 use shared::wire::repair::RepairStatus;
 use shared::wire::replication::ReplicationReport;
+use shared::wire::service::ServiceReport;
 use shared::wire::status::Liveness;
 use shared::wire::usage::BucketUsage;
 use shared::wire::vitals::{Absentee, Episode, EpisodeKind};
@@ -138,6 +139,8 @@ pub struct Observed {
     pub recent: Recent,
     /// The node's clients, with times on the node's clock.
     pub clients: Option<ClientsReport>,
+    /// The outcomes of its clients' requests in the last minute, from protocol 7.
+    pub(crate) service: Option<ServiceReport>,
     /// Known if the round trip of the status was timed.
     pub(crate) clock_offset: Option<Offset>,
 }

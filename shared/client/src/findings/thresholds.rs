@@ -116,7 +116,7 @@ criteria! {
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,
         "certificate-ends: time before expiry that is critical. The default covers a weekend, but is at most a tenth of the lifetime.";
     outages_least "outages-least" Count 3,
-        "flapping, restarts: minimum number of outages or crashes. Planned restarts do not count.";
+        "flapping, restarts: minimum number of outages or crashes. Planned restarts do not count. Also the stalls per minute for objective.";
     outages_within_ms "outages-within" Time HOUR_MS,
         "flapping, restarts: the period in which they are counted, at most an hour.";
     packet_loss_permille "packet-loss" Share 50,
@@ -130,7 +130,7 @@ criteria! {
     descriptors_permille "descriptors" Share 850,
         "descriptors: share of the open file limit in use.";
     errors_least "errors-least" Count 10,
-        "client-errors, rejected-requests, rejected-tokens: recent errors that make a warning. Fewer are a note. Also the slow requests of one client for objective.";
+        "client-errors, rejected-requests, rejected-tokens: recent errors that make a warning. Fewer are a note. Also the slow or failed requests for objective.";
     errors_quiet_ms "errors-quiet" Time 30 * SECOND_MS,
         "client-errors, connections, rejected-requests, rejected-tokens, repeated-warning: time without an error until they clear, at most a minute.";
     quota_permille "quota" Share 900,

@@ -9,6 +9,7 @@ use shared::id::NodeId;
 use shared::map::ClusterMap;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::control::{Query, Report};
+use shared::wire::service::WINDOW_SECONDS;
 use shared::wire::usage::UsageReport;
 use shared::wire::vitals::CertificateSummary;
 
@@ -18,6 +19,9 @@ use crate::findings::snapshot::Offset;
 
 /// What the rules need from each member, besides its status, repair status and telemetry.
 pub(super) const MEMBER_DETAILS: &[Query] = &[Query::Clients, Query::Replication];
+
+/// The outcomes of the requests that the verdict covers.
+pub(super) const SERVICE: Query = Query::Service { seconds: WINDOW_SECONDS };
 
 /// What they need from any one member that answers those.
 pub(super) const CLUSTER_DETAILS: &[Query] = &[Query::BucketUsage, Query::Settings];

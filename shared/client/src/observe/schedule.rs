@@ -2,7 +2,7 @@
 //!
 //! | topic | interval |
 //! |---|---|
-//! | latest 1 s samples; status and background work | every tick |
+//! | latest 1 s samples; status, background work and the outcomes of requests | every tick |
 //! | older 1 s samples | backfilled page by page, oldest first, two nodes at a time |
 //! | 10 s samples | backfilled likewise, then every 10 s |
 //! | repair status | 3 s |
@@ -23,7 +23,7 @@ use shared::wire::control::{Query, Report};
 use shared::wire::slowlog::SlowLogQuery;
 use shared::wire::telemetry::{Resolution, Since, Start};
 
-use super::collector::{CLUSTER_DETAILS, Collector, MEMBER_DETAILS};
+use super::collector::{CLUSTER_DETAILS, Collector, MEMBER_DETAILS, SERVICE};
 
 /// Seconds of history in the first request: enough to fill a screen.
 const INITIAL_SECONDS: u32 = 90;
@@ -112,7 +112,7 @@ impl Schedule {
                 Topic::Seconds,
                 &[telemetry(Resolution::Second, Start::Newest(INITIAL_SECONDS))],
             );
-            self.request(address, Topic::Status, &[Query::Status, Query::Background]);
+            self.request(address, Topic::Status, &[Query::Status, Query::Background, SERVICE]);
             // Request nothing else until the node has responded once.
             if !self.next_page.contains_key(&(address, Topic::Seconds)) {
                 continue;

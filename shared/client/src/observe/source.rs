@@ -10,6 +10,7 @@ use shared::wire::control::Report;
 use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::repair::RepairStatus;
 use shared::wire::replication::ReplicationReport;
+use shared::wire::service::ServiceReport;
 use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, StateSample};
 use shared::wire::vitals::{CertificateSummary, DiskReading, Machine};
@@ -53,6 +54,7 @@ pub struct Source {
     status: Dated<NodeReport>,
     repair: Dated<RepairStatus>,
     conditional: Dated<ConditionalReport>,
+    service: Dated<ServiceReport>,
     /// When the last silence ended.
     resumed_ms: u64,
     is_waiting: bool,
@@ -83,6 +85,11 @@ impl Source {
     /// The last repair status, even from before an outage.
     pub fn last_repair(&self) -> Option<&RepairStatus> {
         self.repair.as_ref().map(|(_, repair)| repair)
+    }
+
+    /// The last outcomes of its clients' requests, even from before an outage.
+    pub fn last_service(&self) -> Option<ServiceReport> {
+        self.service.map(|(_, service)| service)
     }
 
     /// The metadata version in the last status.
@@ -144,6 +151,7 @@ impl Source {
             Report::Repair(repair) => self.repair = Some((at_ms, RepairStatus::clone(repair))),
             Report::Clients(clients) => self.clients = Some((at_ms, clients.clone())),
             Report::Conditional(conditional) => self.conditional = Some((at_ms, conditional.clone())),
+            Report::Service(service) => self.service = Some((at_ms, *service)),
             Report::Replication(replication) => self.replication = Some((at_ms, replication.clone())),
             Report::Telemetry(page) if page.resolution == Resolution::Second => {
                 self.record_seconds(at_ms, page);
@@ -219,6 +227,7 @@ impl Source {
             status?.0
         };
         report.repair = self.current(self.repair.as_ref()).cloned();
+        report.service = self.current(self.service.as_ref()).copied();
         report.transfers = state.map(|state| state.transfers.clone()).unwrap_or_default();
         let mut sum = Sample::default();
         self.seconds.iter().for_each(|sample| sum.absorb(sample));

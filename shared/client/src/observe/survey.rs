@@ -12,7 +12,7 @@ use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Resolution, Start};
 use shared::wire::vitals::CertificateSummary;
 
-use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS};
+use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS, SERVICE};
 use super::schedule::telemetry;
 use super::source::DISK_SAMPLES;
 use super::{Collector, NOTICED_MS};
@@ -57,7 +57,7 @@ impl Collector {
         let (mut state, mut details) = (Vec::new(), Vec::new());
         for (address, status) in statuses.iter().filter(|(_, status)| !is_unresponsive(status)) {
             let seconds = telemetry(Resolution::Second, Start::Newest(PRESENT_SECONDS));
-            state.extend([Query::Status, Query::Repair, seconds].map(|query| (*address, query)));
+            state.extend([Query::Status, Query::Repair, SERVICE, seconds].map(|query| (*address, query)));
             match status {
                 Ok(_) => details.extend(MEMBER_DETAILS.iter().map(|query| (*address, query.clone()))),
                 Err(_) => state.push((*address, Query::Whoami)),

@@ -34,6 +34,7 @@ mod sibling_limit;
 mod site_lag;
 mod slow_clients;
 mod slow_replicas;
+mod target;
 #[cfg(test)]
 mod tests;
 mod work;
@@ -59,6 +60,7 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     load::run_checks,
     site_lag::run_checks,
     slow_clients::run_checks,
+    target::run_checks,
     certificates::run_checks,
     authorities::run_checks,
     releases::run_checks,

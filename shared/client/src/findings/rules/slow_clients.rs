@@ -18,7 +18,7 @@ const NOTE_PERMILLE: u64 = 500;
 
 /// The round trips between zones that a request may need on top of the cluster's objective: those of a
 /// conditional write.
-const ROUND_TRIPS: u64 = 3;
+pub(super) const ROUND_TRIPS: u64 = 3;
 
 struct Slowest<'a> {
     client: &'a ClientStats,
