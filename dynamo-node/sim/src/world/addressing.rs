@@ -80,8 +80,9 @@ impl World {
 
     /// Lets a node discover one running member, as a list of seeds would.
     pub(super) fn ask_seed(&mut self, position: usize) {
-        let active =
-            self.current_state().members.iter().filter(|(_, member)| member.status != Status::Joining);
+        // A member that was declared lost introduces nobody, even while it runs.
+        let members = self.current_state().members.iter();
+        let active = members.filter(|(_, member)| matches!(member.status, Status::Active | Status::Leaving));
         let is_seed = |&seed: &usize| seed != position && self.machine(seed).is_running();
         let seed = active
             .chain(&self.current_state().members)

@@ -27,7 +27,7 @@ pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage)
         let what = match (kept.find(|&&name| !read.shows(name)), found) {
             (Some(name), _) => format!("lacks {name}"),
             (_, Contents::Value(_, Some(at_ms)) | Contents::Collection(_, Some(at_ms)))
-                if *at_ms < deadline.earliest_ms =>
+                if at_ms.saturating_add(limits.skew_ms) < deadline.earliest_ms =>
             {
                 format!("expires {} ms early", deadline.earliest_ms - at_ms)
             }
