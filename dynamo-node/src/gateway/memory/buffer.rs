@@ -20,12 +20,19 @@ pub(in crate::gateway) struct Buffer {
     /// The newest bytes.
     tail: BytesMut,
     len: usize,
+    was_filled: bool,
     charge: Charge,
 }
 
 impl Buffer {
     pub(in crate::gateway) fn new(pool: &Arc<Pool>) -> Self {
-        Self { chunks: VecDeque::new(), tail: BytesMut::new(), len: 0, charge: pool.charge() }
+        Self {
+            chunks: VecDeque::new(),
+            tail: BytesMut::new(),
+            len: 0,
+            was_filled: false,
+            charge: pool.charge(),
+        }
     }
 
     pub(in crate::gateway) fn len(&self) -> usize {
@@ -34,6 +41,11 @@ impl Buffer {
 
     pub(in crate::gateway) fn is_empty(&self) -> bool {
         self.len == 0
+    }
+
+    /// Whether the last read filled its space, so that more input is probably waiting.
+    pub(in crate::gateway) fn was_filled(&self) -> bool {
+        self.was_filled
     }
 
     /// The oldest bytes; empty only if the buffer is.
@@ -87,6 +99,7 @@ impl Buffer {
         }
         let read = reader.read_buf(&mut self.tail).await?;
         self.set_len(self.len + read);
+        self.was_filled = self.tail.len() == self.tail.capacity();
         Ok(read)
     }
 

@@ -120,7 +120,7 @@ impl Memory {
     }
 
     /// Large replies leave space for small ones, and for their own encoding.
-    fn fits(&self, bytes: usize) -> bool {
+    pub(super) fn fits(&self, bytes: usize) -> bool {
         let buffers = &self.buffers;
         buffers.used() + 2 * bytes <= buffers.limit.load(Relaxed) || buffers.has_space(Priority::Low)
     }

@@ -14,6 +14,7 @@ use tokio::time::{Instant, interval, sleep};
 use super::accounting::{Running, throttle};
 use super::codec::{self, BYTES_MAX, Error, Outcome};
 use super::decoder::{Decoded, Decoder, Request};
+use super::reads::ReadRun;
 use super::session::Session;
 use super::task::Task;
 use super::{failover, sentinel};
@@ -38,6 +39,7 @@ struct Connection<'a> {
     input: Buffer,
     decoder: Decoder,
     running: Pipeline<Outcome, Task>,
+    reads: ReadRun,
     output: Buffer,
     /// When the client last started a command or read a reply.
     active: Instant,
@@ -60,6 +62,7 @@ pub(in crate::gateway) async fn serve(
         input: Buffer::new(pool),
         decoder: Decoder::new(pool),
         running: Pipeline::new(codec::size),
+        reads: ReadRun::default(),
         output: Buffer::new(pool),
         active: Instant::now(),
         unread_since: Instant::now(),
@@ -87,7 +90,7 @@ impl Connection<'_> {
             }
             let wants_write = self.output.len() >= SMALL_BYTES || (is_quiet && !is_answered);
             let (wants_input, has_partial_input) = (!is_eof && self.wants_input(), self.has_partial_input());
-            let expects_large = self.decoder.held() + self.input.len() > SMALL_BYTES;
+            let expects_large = self.expects_large_input();
             let is_idle = is_answered && !has_partial_input && self.session.is_between_requests();
             tokio::select! {
                 biased;
@@ -110,6 +113,7 @@ impl Connection<'_> {
                 read = self.input.read_from(&mut reader, expects_large), if wants_input => {
                     let read = read?;
                     self.session.database.caller.meter.received(read);
+                    self.reads.end();
                     is_eof = read == 0;
                     if is_answered && !has_partial_input {
                         self.active = Instant::now();
@@ -142,6 +146,12 @@ impl Connection<'_> {
 
     fn has_partial_input(&self) -> bool {
         !self.input.is_empty() || self.decoder.has_partial_command()
+    }
+
+    /// A long run of reads is received in large pieces, since each piece needs a fetch of its own.
+    fn expects_large_input(&self) -> bool {
+        self.decoder.held() + self.input.len() > SMALL_BYTES
+            || (self.reads.is_shared() && self.input.was_filled())
     }
 
     /// Whether commands have been blocked for `duration` because the client is not reading replies.
@@ -185,7 +195,7 @@ impl Connection<'_> {
             let running = Running::new(&self.session, &request);
             let Request { name, command, arguments, charge } = request;
             self.session.verify(&name, &arguments).await;
-            let work = self.session.dispatch(&name, command, arguments);
+            let work = self.session.dispatch(&name, command, arguments).sharing(&mut self.reads);
             running.publish(&self.session);
             self.running.push(claim, charge, Task { work, running });
         }

@@ -10,6 +10,7 @@
 //! | `transaction`, `check` | the `MULTI` queue, and validation of queued commands |
 //! | `exec`, `watch` | run a transaction, key by key |
 //! | `call`, `route` | a command as operations on one key, and whether they need consensus |
+//! | `reads` | plain reads, and the fetch that a run of them shares |
 //! | `eval`, `scripts`, `lua`, `workers`, `optimistic` | scripts: their commands, storage, sandbox, threads and commit |
 //! | `server`, `info`, `diagnostics` | server commands |
 //! | `sentinel`, `failover` | discovery commands, and when clients are sent to another node |
@@ -39,6 +40,7 @@ mod inline;
 mod keyspace;
 mod lua;
 mod optimistic;
+mod reads;
 mod rename;
 mod route;
 mod scripts;

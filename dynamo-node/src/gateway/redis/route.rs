@@ -11,7 +11,7 @@ use shared::wire::types::DataType;
 use shared::wire::update::{Contents, Operation, Output, SetCondition, Update, Version};
 
 use super::call::{Call, Combine};
-use super::codec::{self, Error, Outcome};
+use super::codec::{Error, Outcome};
 use super::database::{Database, exists};
 use super::transaction::abort_at_limit;
 use crate::gateway::backend::Bucket;
@@ -85,25 +85,6 @@ impl Database {
                 }
             }
         }
-    }
-
-    /// Answers read-only calls from one plain read.
-    pub(super) async fn read(&self, key: &Key, calls: &[Call]) -> Result<Vec<Outcome>, Error> {
-        let got = self.fetch(key).await?;
-        let (mut draft, mut outcomes) = (self.draft(got.as_ref())?, Vec::with_capacity(calls.len()));
-        let (held, mut is_seen) = (self.backend.memory.buffers.charge(), false);
-        for call in calls {
-            // The caller accounts for a single reply.
-            held.grow(outcomes.last().map_or(0, codec::size))?;
-            self.backend.stats.count_lookup(exists(got.as_ref()));
-            let outcome = call.apply(&self.name, key, &mut draft);
-            is_seen |= call.operation == Operation::Get && outcome.is_ok();
-            outcomes.push(outcome);
-        }
-        if let Some(got) = got.filter(|_| is_seen) {
-            self.remember_context(key, got.context);
-        }
-        Ok(outcomes)
     }
 
     /// EXPIRE, GETEX or SET KEEPTTL on a typed key.

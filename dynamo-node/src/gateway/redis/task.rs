@@ -1,4 +1,4 @@
-//! A dispatched command that waits for its turn. Consecutive commands on a key share one update.
+//! A dispatched command that waits for its turn. Consecutive commands on a key share one update or one fetch.
 
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ use super::accounting::Running;
 use super::call::Call;
 use super::codec::{Error, Outcome};
 use super::database::Database;
+use super::reads::{ReadRun, SharedFetch};
 use super::route::Mode;
 use crate::gateway::backend::{Bucket, DEADLINE, TIMEOUT};
 use crate::gateway::memory::Job;
@@ -27,12 +28,31 @@ pub(super) enum Work {
     Done(Outcome),
     /// May share an update with its neighbours.
     Call(Arc<Database>, Key, Call),
+    /// A call that only reads. It may share the update of an earlier write instead of its fetch.
+    Read(Arc<Database>, Key, Call, Arc<SharedFetch>),
     Alone(BoxFuture<'static, Outcome>),
 }
 
 impl Work {
+    /// Adds a read to the connection's run of reads. Any other work ends that run.
+    pub(super) fn sharing(self, run: &mut ReadRun) -> Self {
+        match self {
+            Self::Call(database, key, call) if !call.operation.may_write() => {
+                let fetch = run.join(&key);
+                Self::Read(database, key, call, fetch)
+            }
+            other => {
+                run.end();
+                other
+            }
+        }
+    }
+
     fn call(&self) -> Option<&Call> {
-        if let Self::Call(_, _, call) = self { Some(call) } else { None }
+        match self {
+            Self::Call(_, _, call) | Self::Read(_, _, call, _) => Some(call),
+            Self::Done(_) | Self::Alone(_) => None,
+        }
     }
 
     async fn run(self) -> Outcome {
@@ -40,6 +60,9 @@ impl Work {
             Self::Done(outcome) => outcome,
             Self::Call(database, key, call) => {
                 DEADLINE.scope(Instant::now() + TIMEOUT, database.call(&key, &call).boxed()).await
+            }
+            Self::Read(database, key, call, fetch) => {
+                DEADLINE.scope(Instant::now() + TIMEOUT, fetch.read(&database, &key, &call).boxed()).await
             }
             Self::Alone(outcome) => outcome.await,
         }

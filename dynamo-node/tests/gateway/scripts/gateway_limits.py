@@ -73,6 +73,12 @@ for protocol, sent in [
     eventually(is_served)
     release(slow)
 
+# Small replies make the node expect more of them. Large ones that share a fetch still stay within the budget.
+surprise = stuck("redis", "GET small\r\n" * 100 + "GET large\r\n" * 200)
+eventually(lambda: used() > 8 * MIB)
+assert max(used() for _ in range(50)) <= 32 * MIB
+release([surprise])
+
 # Clients that read their replies may ask for more than the budget together.
 with ThreadPoolExecutor() as threads:
     same(list(threads.map(lambda _: exchange(port("redis", 1), b"GET large\r\n" * 15).count(LARGE), range(4))), [15] * 4)

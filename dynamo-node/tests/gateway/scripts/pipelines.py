@@ -1,4 +1,4 @@
-"""Pipelined commands on a key share updates, and each gets the reply that it would get alone."""
+"""Pipelined commands on a key share updates and fetches, and each gets the reply that it would get alone."""
 
 import json
 import random
@@ -62,13 +62,32 @@ body = "\n".join(json.dumps({"key": f"bulk{number // 5}", "value": str(number % 
 same(lines(http("POST", "/v1/buckets/redis-0/write", body.encode()))[-1], {"end": True, "count": 50, "failed": 0})
 same(connect(DEFAULT).ask(*[["GET", f"bulk{number}"] for number in range(10)]), [("$", b"4")] * 10)
 
-# Without a threshold, the slow log counts the updates.
+# Reads that share a fetch see their connection's earlier writes, and each has its own reply or error.
+for database in DEFAULT, LINEARIZABLE:
+    reads = [["HGET", "shared", "f"], ["HLEN", "shared"], ["GET", "shared"], ["HGETALL", "shared"], ["HEXISTS", "shared", "g"]] * 30
+    pipeline = [command for number in range(3) for command in [*reads, ["HSET", "shared", "f", number]]]
+    pipeline += [*reads, ["SELECT", 15], *reads, ["SELECT", database], *reads, ["DEL", "shared"], *reads]
+    same(connect(database).ask(*pipeline), Link(None, 2, database).ask(*pipeline))
+
+# A read sees what another client wrote before it was sent, even while earlier reads of the key are unanswered.
+reader, writer = connect(DEFAULT), connect(DEFAULT)
+for number in range(10):
+    writer.ask(["SET", "fresh", number])
+    reader.send(*[["GET", "fresh"]] * 3000)
+for number in range(10):
+    assert min(int(reader.read()[1]) for _ in range(3000)) >= number
+
+# A client that has read a value in a run of reads replaces it.
+connect(SIBLINGS).ask(["SET", "seen", 1])
+same(connect(SIBLINGS).ask(["STRLEN", "seen"], ["GET", "seen"], ["SET", "seen", 2], ["GET", "seen"])[-1], ("$", b"2"))
+
+# Without a threshold, the slow log counts the updates and fetches.
 config = CLUSTER / "node-1/node.toml"
 config.write_text(re.sub(r"(?m)^\[log\]$|\Z", "\n[log]\nslow_request_ms = 0\n", config.read_text(), count=1))
 shell("dynamo-ctl node reload node-1")
 
 
-def updates(database: int, commands: list[Command]) -> int:
+def requests(database: int, commands: list[Command]) -> int:
     link = connect(database)
     link.ask(["SLOWLOG", "RESET"])
     same(link.ask(*commands), [ONE] * len(commands))
@@ -80,7 +99,9 @@ def additions() -> int:
 
 
 for database in DEFAULT, LINEARIZABLE, ONE_REPLICA:
-    same(updates(database, [command for key in range(20) for command in (["HSET", key, "f", 1], ["EXPIRE", key, 900])]), 20)
+    same(requests(database, [command for key in range(20) for command in (["HSET", key, "f", 1], ["EXPIRE", key, 900])]), 20)
     before = additions()
-    assert updates(database, [["SADD", "many", member] for member in range(1500)]) < 40
+    assert requests(database, [["SADD", "many", member] for member in range(1500)]) < 40
     same(additions() - before, 1500)
+for database in DEFAULT, LINEARIZABLE:
+    assert requests(database, [["SISMEMBER", "many", member] for member in range(1500)]) < 40
