@@ -1,6 +1,5 @@
 //! Finds the sets and hashes that fit their bucket, but leave the application little room to add to them.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING, Collection};
@@ -69,7 +68,8 @@ impl NearlyFull {
         if keys.is_empty() {
             return None;
         }
-        keys.sort_by_key(|(_, fill)| Reverse(fill.percent()));
+        // The fullest first.
+        keys.sort_by(|(_, a), (_, b)| (b.size * a.max).cmp(&(a.size * b.max)));
         let describe =
             |(key, fill): &(&Key, &Fill)| format!("`{}` {}", preview(key.as_bytes(), 60), fill.describe());
         let mut named: Vec<_> = keys.iter().take(NAMED_MAX).map(describe).collect();
@@ -92,7 +92,7 @@ impl NearlyFull {
                 .to_owned();
         if !raised.is_empty() {
             let create = if target.exists || is_created { "" } else { " --create --conflicts lww" };
-            let flags = Vec::from_iter(raised.into_values()).join(" ");
+            let flags = raised.into_values().collect::<Vec<_>>().join(" ");
             hint = format!(
                 "{hint}; to allow more, run `dynamo-ctl bucket set {}{create} {flags}`",
                 target.bucket.name
