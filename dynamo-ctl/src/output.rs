@@ -19,6 +19,7 @@ mod table;
 pub use colour::Colour;
 pub use column::{Cell, Column, Heading, Tone, cell, or_dash, or_unknown};
 pub use document::{Document, Item, NoItem};
+pub(crate) use fit::fitted;
 pub use format::Format;
 pub use frame::{Frame, terminal_columns};
 pub use jq::Filter;
@@ -33,6 +34,7 @@ use serde_json::{Value, to_value};
 
 use crate::output::colour::is_coloured;
 use crate::output::document::Erased;
+use crate::output::fit::Fit;
 use crate::output::table::safe;
 use crate::problem::Problem;
 use crate::text::escape_json_controls;
@@ -56,6 +58,8 @@ pub struct Output {
     pub(crate) cluster_options: String,
     /// Whether the command has shown its effect; see [`crate::consent::announce`].
     pub(crate) has_announced: bool,
+    /// Measures the terminal, which can be resized during `--watch`.
+    columns: fn() -> Option<usize>,
     frame: Option<Frame>,
     colour: bool,
     verbose: bool,
@@ -76,6 +80,7 @@ impl Output {
             filter: None,
             cluster_options: String::new(),
             has_announced: false,
+            columns: terminal_columns,
             frame: None,
             colour: is_coloured(colour, is_terminal, |name| std::env::var(name).ok()),
             verbose,
@@ -117,10 +122,10 @@ impl Output {
         if let Some(frame) = &mut self.frame {
             frame.document.get_or_insert(machine::whole(document, &Shape::default())?);
         }
-        let hidden = self.hide_columns(document.items);
+        let fit = self.fit(document.items);
         // Move the shape out, because writing borrows `self` mutably.
         let shape = std::mem::take(&mut self.shape);
-        let written = self.write_document(document, &shape, &hidden);
+        let written = self.write_document(document, &shape, &fit);
         self.shape = shape;
         written?;
         if self.format().is_table() {
@@ -130,10 +135,10 @@ impl Output {
         self.flush()
     }
 
-    fn write_document(&mut self, document: &Erased<'_>, shape: &Shape, hidden: &[&str]) -> io::Result<()> {
+    fn write_document(&mut self, document: &Erased<'_>, shape: &Shape, fit: &Fit) -> io::Result<()> {
         match self.format() {
             format @ (Format::Table | Format::Wide) => {
-                let table = table::table(document, format == Format::Wide, self.colour, shape, hidden)?;
+                let table = table::table(document, format == Format::Wide, self.colour, shape, fit)?;
                 self.bytes(table.as_bytes())
             }
             Format::Json if self.frame.is_some() || self.filter.is_some() => {

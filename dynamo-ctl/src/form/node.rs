@@ -89,6 +89,7 @@ fn is_member(status: Status) -> bool {
 
 impl Item for NodeForm {
     const KIND: &str = "node";
+    const OPTIONAL: &[&str] = &["IDEAL", "WEIGHT", "REPLICAS", "STORED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ADDRESS", |row| or_dash(row.address.as_ref())),

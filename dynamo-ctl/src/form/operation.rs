@@ -35,6 +35,9 @@ pub struct OperationForm {
     id: OperationId,
     #[serde(skip)]
     took_ms: Option<u64>,
+    /// As in the plan. `None` unless the operation is done, and still in the ring's history.
+    #[serde(skip)]
+    replicas_moved: Option<u32>,
     /// The partitions that are done, and their share.
     #[serde(skip)]
     done: (u32, Option<u64>),
@@ -43,7 +46,12 @@ pub struct OperationForm {
 impl OperationForm {
     /// Converts an operation, resolving node names in `view`.
     pub fn new(operation: &Operation, view: &ClusterView) -> Self {
+        let replicas_moved = match view.history.iter().find(|change| change.operation == Some(operation.id)) {
+            Some(change) if operation.state == OperationState::Done => Some(change.replicas_moved),
+            _ => None,
+        };
         Self {
+            replicas_moved,
             operation: operation.id.to_string(),
             plan: operation.plan.to_string(),
             state: operation.state.clone(),
@@ -96,6 +104,7 @@ impl OperationForm {
                 self.settled
             ),
         ];
+        lines.extend(self.replicas_moved.map(|moved| format!("{} moved", count(moved.into(), "replica"))));
         if !self.dropping.is_empty() {
             lines.push(format!("old copies not yet deleted on {}", self.dropping.join(", ")));
         }
@@ -130,6 +139,7 @@ impl OperationForm {
 
 impl Item for OperationForm {
     const KIND: &str = "operation";
+    const OPTIONAL: &[&str] = &["BY", "STARTED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OPERATION", |row| cell(&row.operation)),
         Column::new("STATE", |row| {

@@ -158,6 +158,14 @@ impl PlanForm {
     pub fn estimate_ms(&self) -> Option<u64> {
         self.time_ms.or(self.unlimited_time_ms)
     }
+
+    /// How many partitions keep their owners, in another order.
+    pub fn reordered(&self) -> usize {
+        let is_reordered = |step: &&MoveForm| {
+            step.after.len() == step.before.len() && step.after.iter().all(|node| step.before.contains(node))
+        };
+        self.moves.iter().filter(is_reordered).count()
+    }
 }
 
 impl PlanFile {
@@ -272,6 +280,7 @@ impl ShareForm {
 
 impl Item for ShareForm {
     const KIND: &str = "node";
+    const OPTIONAL: &[&str] = &["OWNED", "BYTES OUT", "ZONE", "OUT", "IN", "WEIGHT"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ZONE", |row| cell(&row.zone)),

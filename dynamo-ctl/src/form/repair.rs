@@ -156,7 +156,7 @@ impl RoundForm {
             ended,
             count(self.partitions.into(), "partition"),
             format!("{} differed", self.differed),
-            format!("{} received", count(self.records, "record")),
+            format!("{} received", self.records),
         ]
     }
 }

@@ -17,7 +17,7 @@ pub trait Item: Serialize + Sized + 'static {
     /// The columns of the table, from left to right.
     const COLUMNS: &[Column<Self>];
 
-    /// The headings that a narrow terminal may hide, least important first.
+    /// The headings that a narrow terminal hides before it wraps cells, least important first.
     const OPTIONAL: &[&str] = &[];
 
     /// The text that `-o name` prints. Defaults to the first column.

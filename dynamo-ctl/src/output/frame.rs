@@ -32,6 +32,10 @@ pub(super) fn terminal_rows() -> Option<usize> {
 
 /// The terminal's width, if standard output is a terminal.
 pub fn terminal_columns() -> Option<usize> {
+    // A unit test must not depend on the terminal that runs it.
+    if cfg!(test) {
+        return None;
+    }
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
     (size.ws_col > 0).then_some(size.ws_col.into())
 }

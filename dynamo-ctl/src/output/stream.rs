@@ -2,17 +2,15 @@
 
 use std::io;
 
-use unicode_width::UnicodeWidthStr;
-
+use super::fit::Fit;
 use super::table::{rows, safe};
 use super::{Format, Item, Output};
-use crate::text::padded;
 
 /// Keeps the columns of a streamed table aligned between calls.
 #[derive(Debug, Default)]
 pub struct Layout {
     widths: Vec<usize>,
-    hidden: Vec<&'static str>,
+    fit: Fit,
 }
 
 impl Output {
@@ -22,22 +20,17 @@ impl Output {
             items.into_iter().try_for_each(|item| self.json_line(T::KIND, &item))?;
             return self.flush();
         }
-        let Layout { widths, hidden } = layout;
+        let Layout { widths, fit } = layout;
         if widths.is_empty() {
-            *hidden = self.hide_columns(&items);
+            *fit = self.fit(&items);
         }
-        let (headings, rows) = rows(&items, matches!(self.format(), Format::Wide), &self.shape, hidden)?;
+        let (headings, rows) = rows(&items, matches!(self.format(), Format::Wide), &self.shape, &fit.hidden)?;
         let has_headings = widths.is_empty() && !self.shape.no_headers;
         widths.resize(headings.len(), 0);
         let rows = rows.iter().map(|row| row.iter().map(|cell| safe(&cell.text)).collect());
         let lines: Vec<Vec<String>> = has_headings.then_some(headings).into_iter().chain(rows).collect();
-        for line in &lines {
-            widths.iter_mut().zip(line).for_each(|(width, text)| *width = text.width().max(*width));
-        }
-        for line in lines {
-            let line: String =
-                line.iter().zip(&*widths).map(|(text, width)| padded(text, width + 2)).collect();
-            self.bytes(format!("{}\n", line.trim_end()).as_bytes())?;
+        for line in fit.lines(&lines, widths) {
+            self.bytes(format!("{line}\n").as_bytes())?;
         }
         self.flush()
     }

@@ -9,6 +9,8 @@ use serde_json::{Map, Value};
 
 use super::column::{Cell, Heading, Tone, cell};
 use super::document::{Erased, Item, Rows};
+use super::fit::Fit;
+use super::frame::terminal_columns;
 use super::shape::{Fields, Selector, Shape};
 use crate::text::{is_terminal_safe, visible};
 
@@ -18,7 +20,7 @@ pub(super) fn table(
     wide: bool,
     colour: bool,
     shape: &Shape,
-    hidden: &[&str],
+    fit: &Fit,
 ) -> io::Result<String> {
     let mut text = String::new();
     if !shape.no_headers || document.items.count() == 0 {
@@ -27,17 +29,22 @@ pub(super) fn table(
     if document.items.count() == 0 {
         return Ok(text);
     }
-    let (headings, rows) = rows(document.items, wide, shape, hidden)?;
+    let (headings, mut rows) = rows(document.items, wide, shape, &fit.hidden)?;
+    fit.wrap(&headings, &mut rows);
     Ok(text + &render((!shape.no_headers).then_some(headings), &rows, colour) + "\n")
 }
 
-/// A table for the lines of a document that is not itself a list.
-pub(crate) fn table_lines<T: Item>(items: &[T]) -> Vec<String> {
-    let headings = T::headings(false).iter().map(|heading| heading.text.to_owned()).collect();
-    let rows: Vec<_> = items.iter().map(|item| item.cells(false)).collect();
+/// A table for the lines of a document that is not itself a list. It fits the terminal, if there is one.
+pub(crate) fn table_lines<T: Item + Clone>(items: &[T]) -> Vec<String> {
+    let items = items.to_vec();
+    let fit = Fit::new(&items, terminal_columns());
+    // Only sorting and selecting columns can fail.
+    let (headings, mut rows) = rows(&items, false, &Shape::default(), &fit.hidden).unwrap_or_default();
+    fit.wrap(&headings, &mut rows);
     render(Some(headings), &rows, false).lines().map(str::to_owned).collect()
 }
 
+/// The cells must be escaped.
 fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).set_content_arrangement(ContentArrangement::Disabled);
@@ -50,12 +57,15 @@ fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> St
     for column in table.column_iter_mut() {
         column.set_padding((0, 2));
     }
+    if let Some(last) = table.column_iter_mut().last() {
+        last.set_padding((0, 0));
+    }
     if colour {
         table.enforce_styling();
     } else {
         table.force_no_tty();
     }
-    table.trim_fmt()
+    table.to_string().lines().map(str::trim_end).collect::<Vec<_>>().join("\n")
 }
 
 /// The selected headings and the sorted rows.
@@ -122,7 +132,7 @@ fn select(column: &Selector, cells: &[Cell], fields: &Map<String, Value>) -> Cel
 }
 
 fn styled(Cell { text, tone }: &Cell, colour: bool) -> comfy_table::Cell {
-    let cell = comfy_table::Cell::new(safe(text));
+    let cell = comfy_table::Cell::new(text);
     match tone {
         _ if !colour => cell,
         Tone::Plain => cell,

@@ -39,6 +39,7 @@ pub(crate) fn captured(format: Option<Format>, is_terminal: bool) -> (Output, Pa
         filter: None,
         cluster_options: String::new(),
         has_announced: false,
+        columns: || None,
         frame: None,
         colour: false,
         verbose: false,

@@ -88,6 +88,7 @@ impl AuditRow {
 
 impl Item for AuditRow {
     const KIND: &str = "audit-line";
+    const OPTIONAL: &[&str] = &["FROM"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("WHEN", |row| or_dash(row.at_ms.map(format_timestamp))),
         Column::new("NODE", |row| cell(&row.node)),

@@ -54,6 +54,7 @@ impl BackupRow {
 
 impl Item for BackupRow {
     const KIND: &str = "backup";
+    const OPTIONAL: &[&str] = &["SOURCE", "ADDED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BACKUP", |row| cell(&row.id)),
         Column::<Self>::new("SOURCE", |row| {

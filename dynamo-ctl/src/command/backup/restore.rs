@@ -93,6 +93,7 @@ pub(super) struct RestoreRow {
 
 impl Item for RestoreRow {
     const KIND: &str = "restored-bucket";
+    const OPTIONAL: &[&str] = &["EXPIRED", "UNCHANGED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("RESTORED", |row| cell(row.restored)),

@@ -12,8 +12,8 @@ use self::replicas::{ReplicaRow, StoredRecord};
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place};
 use crate::command::types::totals::warn;
+use crate::output::fitted;
 use crate::prelude::*;
-use crate::text::aligned;
 
 /// Show what each replica stores for a key, and which node wrote it.
 ///
@@ -114,7 +114,7 @@ fn print(
             rows.push(vec![or_unknown(node.as_ref()).text, total.clone(), starts.to_string()]);
         }
         after.push(String::new());
-        after.extend(aligned(&rows));
+        after.extend(fitted(&rows));
     }
     let totals = head.totals.iter().map(|total| total.starts).sum();
     let document = Document { kind: "inspection", head, lines, items: EntryRow::all(inspection, map) };

@@ -4,8 +4,8 @@ use dynamo_client::types::{Contents, DataType, Replica, Stored};
 
 use crate::dump::collection::noun;
 use crate::form::clock::ClockEntryForm;
+use crate::output::fitted;
 use crate::prelude::*;
-use crate::text::aligned;
 use crate::units::finite_expiry;
 
 /// One node's response.
@@ -108,5 +108,5 @@ pub(super) fn table(replicas: &[ReplicaRow]) -> Vec<String> {
         row
     };
     let heading = ["REPLICA", "ROLE", "STATE", "HOLDS", "SIZE", "TTL"].map(str::to_owned).to_vec();
-    aligned(&std::iter::once(heading).chain(replicas.iter().map(row)).collect::<Vec<_>>())
+    fitted(&std::iter::once(heading).chain(replicas.iter().map(row)).collect::<Vec<_>>())
 }

@@ -79,7 +79,7 @@ impl Detail {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 struct PeerRow {
     name: String,
     id: String,

@@ -4,8 +4,8 @@ use dynamo_client::census;
 
 use crate::command::repair::scope::partial_failure;
 use crate::form::repair::{RepairForm, held_up};
+use crate::output::fitted;
 use crate::prelude::*;
-use crate::text::aligned;
 
 /// The default timeout, after which a member is left out.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -77,9 +77,8 @@ fn document(
     let tasks: Vec<Vec<String>> = items.iter().flat_map(RepairForm::task_rows).collect();
     let rounds: Vec<Vec<String>> = items.iter().flat_map(RepairForm::round_rows).collect();
     let comparing: Vec<Vec<String>> = items.iter().flat_map(RepairForm::exchange_rows).collect();
-    let blocks = [aligned(&tasks), aligned(&rounds), aligned(&comparing)]
-        .into_iter()
-        .filter(|block| !block.is_empty());
+    let blocks =
+        [fitted(&tasks), fitted(&rounds), fitted(&comparing)].into_iter().filter(|block| !block.is_empty());
     let more = blocks.flat_map(|block| std::iter::once(String::new()).chain(block)).collect();
     let silent = silent.iter().map(|(node, _)| node.clone()).collect();
     (Document { kind: "repairs", head: RepairsHead { held_up, silent }, lines, items }, more)

@@ -128,6 +128,7 @@ impl ShareRow {
 
 impl Item for ShareRow {
     const KIND: &str = "node";
+    const OPTIONAL: &[&str] = &["IDEAL", "PRIMARY", "WEIGHT"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ZONE", |row| cell(&row.zone)),

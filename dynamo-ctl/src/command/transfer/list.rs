@@ -158,6 +158,7 @@ fn format_progress(bytes: u64, expected: u64) -> String {
 
 impl Item for TransferRow {
     const KIND: &str = "transfer";
+    const OPTIONAL: &[&str] = &["OPERATION", "RECORDS", "FOR"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("PARTITION", |row| cell(row.partition)),
         Column::new("FROM", |row| cell(row.ends().0)),
