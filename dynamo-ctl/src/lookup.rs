@@ -1,9 +1,12 @@
-//! Resolves node names, node ids and zones.
+//! Resolves the names, ids and addresses of nodes, and zones.
 //!
 //! A reinstalled machine appears as a pending node with the same name as a member. The name is enough for
 //! commands that apply only to members or only to pending nodes. Others need an id, or a prefix of one.
 
 use std::collections::BTreeSet;
+use std::fmt;
+use std::net::SocketAddr;
+use std::str::FromStr;
 
 use dynamo_client::near::near;
 use shared::id::Name;
@@ -19,6 +22,66 @@ const ID_PREFIX_MIN: usize = 4;
 
 const ZONES_SHOWN: usize = 8;
 
+/// A node as a command line names it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NodeRef {
+    /// A name, or a prefix of an id.
+    Name(Name),
+    /// The address that `node list` shows.
+    Address(SocketAddr),
+}
+
+impl NodeRef {
+    pub fn name(&self) -> Option<&Name> {
+        match self {
+            Self::Name(name) => Some(name),
+            Self::Address(_) => None,
+        }
+    }
+
+    fn is(&self, node: &NodeView) -> bool {
+        match self {
+            Self::Name(name) => node.name == *name,
+            // A former member has no address.
+            Self::Address(address) => node.address == *address && node.status != Status::Left,
+        }
+    }
+}
+
+impl FromStr for NodeRef {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if !text.contains(':') {
+            return text.parse().map(Self::Name).map_err(|error| error.to_string());
+        }
+        let expected =
+            "expected a node's name, its id, or its IP address and port as in `dynamo-ctl node list`";
+        text.parse().map(Self::Address).map_err(|_| expected.to_owned())
+    }
+}
+
+impl From<&Name> for NodeRef {
+    fn from(name: &Name) -> Self {
+        Self::Name(name.clone())
+    }
+}
+
+impl From<&Self> for NodeRef {
+    fn from(node: &Self) -> Self {
+        node.clone()
+    }
+}
+
+impl fmt::Display for NodeRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Name(name) => name.fmt(f),
+            Self::Address(address) => address.fmt(f),
+        }
+    }
+}
+
 /// The nodes that a command applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Candidates {
@@ -30,7 +93,7 @@ pub enum Candidates {
 }
 
 impl Candidates {
-    /// Among nodes with the same name, the lowest rank wins.
+    /// Among nodes with the same name or address, the lowest rank wins.
     fn rank(self, status: Status) -> u8 {
         match (self, status) {
             (Self::Members | Self::Any, Status::Left) => 1,
@@ -42,17 +105,17 @@ impl Candidates {
     }
 }
 
-/// Finds a node by name or id prefix.
+/// Finds a node by name, id prefix or address.
 pub fn find<'a>(
     nodes: &'a [NodeView],
-    input: &Name,
+    input: &NodeRef,
     candidates: Candidates,
 ) -> Result<&'a NodeView, Problem> {
-    let named: Vec<&NodeView> = nodes.iter().filter(|node| node.name == *input).collect();
+    let named: Vec<&NodeView> = nodes.iter().filter(|node| input.is(node)).collect();
     let least = named.iter().map(|node| candidates.rank(node.status)).min();
     let matching: Vec<&NodeView> =
         named.into_iter().filter(|node| Some(candidates.rank(node.status)) == least).collect();
-    let matching = if matching.is_empty() { with_id(nodes, input.as_str()) } else { matching };
+    let matching = if matching.is_empty() { with_id(nodes, &input.to_string()) } else { matching };
     match matching.as_slice() {
         [] => Err(unknown(nodes, input)),
         [node] => Ok(node),
@@ -73,15 +136,15 @@ pub fn zone<'a>(nodes: &'a [NodeView], input: &Name) -> Result<Vec<&'a NodeView>
     Ok(found)
 }
 
-/// Whether a name means a zone. A node of the same name takes precedence.
-pub fn is_zone(nodes: &[NodeView], input: &Name) -> bool {
-    nodes.iter().all(|node| node.name != *input) && zones(nodes).contains(&input)
+/// The zone that an argument means, if any. A node of the same name takes precedence.
+pub fn as_zone<'a>(nodes: &[NodeView], input: &'a NodeRef) -> Option<&'a Name> {
+    input.name().filter(|name| nodes.iter().all(|node| node.name != **name) && zones(nodes).contains(name))
 }
 
-/// Resolves the name of a node or zone to its members.
-pub fn node_or_zone<'a>(nodes: &'a [NodeView], input: &Name) -> Result<Vec<&'a NodeView>, Problem> {
-    if is_zone(nodes, input) {
-        return zone(nodes, input);
+/// Resolves a node or zone to its members.
+pub fn node_or_zone<'a>(nodes: &'a [NodeView], input: &NodeRef) -> Result<Vec<&'a NodeView>, Problem> {
+    if let Some(name) = as_zone(nodes, input) {
+        return zone(nodes, name);
     }
     let zones = zones(nodes);
     find(nodes, input, Candidates::Members).map(|node| vec![node]).map_err(|problem| {
@@ -161,15 +224,15 @@ fn with_id<'a>(nodes: &'a [NodeView], input: &str) -> Vec<&'a NodeView> {
     nodes.iter().filter(has_prefix).collect()
 }
 
-fn unknown(nodes: &[NodeView], input: &Name) -> Problem {
+fn unknown(nodes: &[NodeView], input: &NodeRef) -> Problem {
     let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("node `{input}` not found"));
-    match near(input.as_str(), nodes.iter().map(|node| &node.name)).first() {
+    match near(&input.to_string(), nodes.iter().map(|node| &node.name)).first() {
         Some(near) => unknown.with_hint(format!("did you mean {near}?")),
         None => unknown.with_hint("run `dynamo-ctl node list` to see members and pending nodes"),
     }
 }
 
-fn ambiguous(nodes: &[&NodeView], input: &Name, candidates: Candidates) -> Problem {
+fn ambiguous(nodes: &[&NodeView], input: &NodeRef, candidates: Candidates) -> Problem {
     let command = if candidates == Candidates::Pending { "node join" } else { "node show" };
     let commands = nodes.iter().map(|node| format!("`dynamo-ctl {command} {}`", node.node));
     let commands: Vec<String> = commands.collect();
@@ -234,6 +297,30 @@ mod tests {
         assert_eq!(found(&nodes, "0000", Candidates::Members).unwrap_err().code, "ambiguous-node");
         assert_eq!(found(&nodes, "00c", Candidates::Members).unwrap_err().code, "unknown-node");
         assert_eq!(found(&nodes, "beef", Candidates::Members).unwrap_err().code, "unknown-node");
+    }
+
+    #[test]
+    fn an_address_selects_the_node_that_is_listed_with_it() {
+        let mut nodes = sample::view().nodes;
+        assert_eq!(found(&nodes, "127.0.0.1:7402", Candidates::Any), Ok(NodeId(2)));
+        assert_eq!(found(&nodes, "127.0.0.1:7499", Candidates::Any).unwrap_err().code, "unknown-node");
+        // The replacement of a dead member often has its address.
+        nodes[3].address = nodes[2].address;
+        assert_eq!(found(&nodes, "127.0.0.1:7403", Candidates::Members), Ok(NodeId(3)));
+        assert_eq!(found(&nodes, "127.0.0.1:7403", Candidates::Pending), Ok(NodeId(4)));
+        assert_eq!(found(&nodes, "127.0.0.1:7403", Candidates::Any).unwrap_err().code, "ambiguous-node");
+        nodes[1].status = Status::Left;
+        assert_eq!(found(&nodes, "127.0.0.1:7402", Candidates::Any).unwrap_err().code, "unknown-node");
+    }
+
+    #[test]
+    fn a_node_argument_is_shown_as_it_was_typed() {
+        for text in ["node-1", "00c0", "192.0.2.1:7400", "[2001:db8::1]:7400"] {
+            assert_eq!(text.parse::<NodeRef>().unwrap().to_string(), text);
+        }
+        for text in ["", "a b", "host:7400", "192.0.2.1:", "192.0.2.1:70000"] {
+            assert!(text.parse::<NodeRef>().is_err(), "{text}");
+        }
     }
 
     #[test]

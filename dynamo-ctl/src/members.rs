@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::{Answers, ClientError, Observer, census};
-use shared::id::{Name, NodeId};
+use shared::id::NodeId;
 use shared::map::ClusterMap;
 use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
 use shared::wire::node::NodeReport;
@@ -21,7 +21,7 @@ use shared::wire::operation::{Operation, Transfer};
 
 use crate::app::{App, Intent, peer_cache};
 use crate::exit::Exit;
-use crate::lookup;
+use crate::lookup::{self, NodeRef};
 use crate::problem::{Problem, Stop};
 
 /// A cluster view, and the nodes to send requests to.
@@ -125,27 +125,27 @@ impl Members {
         &self.observer
     }
 
-    /// Finds a member by name or id.
-    pub fn member(&self, typed: &Name) -> Result<&NodeView, Problem> {
-        lookup::find(&self.view.nodes, typed, lookup::Candidates::Members)
+    /// Finds a member by name, id or address.
+    pub fn member(&self, typed: impl Into<NodeRef>) -> Result<&NodeView, Problem> {
+        lookup::find(&self.view.nodes, &typed.into(), lookup::Candidates::Members)
     }
 
     /// The named member, or else all members.
-    pub fn selected(&self, only: Option<&Name>) -> Result<Vec<NodeView>, Problem> {
+    pub fn selected(&self, only: Option<impl Into<NodeRef>>) -> Result<Vec<NodeView>, Problem> {
         let Some(name) = only else { return Ok(self.members().cloned().collect()) };
         Ok(vec![self.member(name)?.clone()])
     }
 
-    /// Finds a pending node by name or id, and checks that its name is free.
-    pub fn newcomer(&self, typed: &Name) -> Result<&NodeView, Problem> {
-        let node = lookup::find(&self.view.nodes, typed, lookup::Candidates::Pending)?;
+    /// Finds a pending node by name, id or address, and checks that its name is free.
+    pub fn newcomer(&self, typed: impl Into<NodeRef>) -> Result<&NodeView, Problem> {
+        let node = lookup::find(&self.view.nodes, &typed.into(), lookup::Candidates::Pending)?;
         lookup::check_name_is_free(&self.view.nodes, node)?;
         Ok(node)
     }
 
-    /// Finds any node by name or id.
-    pub fn known(&self, typed: &Name) -> Result<&NodeView, Problem> {
-        lookup::find(&self.view.nodes, typed, lookup::Candidates::Any)
+    /// Finds any node by name, id or address.
+    pub fn known(&self, typed: impl Into<NodeRef>) -> Result<&NodeView, Problem> {
+        lookup::find(&self.view.nodes, &typed.into(), lookup::Candidates::Any)
     }
 
     /// Finds an operation by id prefix.
@@ -153,13 +153,17 @@ impl Members {
         operation(&self.view.operations, id)
     }
 
-    /// The running operation, or else the most recent one.
-    pub fn latest_operation(&self) -> Result<&Operation, Problem> {
-        let operations = &self.view.operations;
-        operations
-            .iter()
-            .find(|operation| !operation.state.is_over())
-            .or_else(|| operations.first())
+    pub fn running_operation(&self) -> Option<&Operation> {
+        self.view.operations.iter().find(|operation| !operation.state.is_over())
+    }
+
+    /// Without an id, the running operation, or else the most recent one.
+    pub fn operation_or_latest(&self, id: Option<&str>) -> Result<&Operation, Problem> {
+        if let Some(id) = id {
+            return self.operation(id);
+        }
+        self.running_operation()
+            .or_else(|| self.view.operations.first())
             .ok_or_else(|| Problem::new(Exit::NotFound, "no-operation", "there have been no ring changes"))
     }
 

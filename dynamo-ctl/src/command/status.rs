@@ -53,7 +53,7 @@ use crate::units::percent;
 pub(super) struct Status {
     /// Show peer liveness as seen by this node, or by `all` nodes.
     #[arg(long, value_name = "NODE|all")]
-    from: Option<Name>,
+    from: Option<NodeRef>,
 }
 
 impl Subcommand for Status {

@@ -22,7 +22,7 @@ const DEFAULT_LIMIT: usize = 50;
 pub(super) struct AuditList {
     /// Only this node's log.
     #[arg(long, value_name = "NAME")]
-    node: Option<Name>,
+    node: Option<NodeRef>,
     /// Show the newest N entries; 0 for all.
     #[arg(short = 'n', long, value_name = "N", default_value_t = DEFAULT_LIMIT)]
     limit: usize,

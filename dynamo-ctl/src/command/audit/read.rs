@@ -64,11 +64,13 @@ impl Audit {
 }
 
 /// Reads the logs of all members and of the profile's other nodes, sorted by node name. `only` selects one
-/// node by name or id.
-pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<Audit>, Stop> {
+/// node by name, id or address.
+pub(super) async fn all(observer: &Observer, only: Option<&NodeRef>) -> Result<Vec<Audit>, Stop> {
     let mut nodes = nodes(observer).await?;
-    if let Some(only) = only.map(Name::as_str) {
-        nodes.retain(|_, (name, id)| only == name || id.is_some_and(|id| id.to_string() == only));
+    if let Some(only) = only.map(ToString::to_string) {
+        nodes.retain(|address, (name, id)| {
+            only == *name || only == address.to_string() || id.is_some_and(|id| id.to_string() == only)
+        });
     }
     let requests = nodes.into_iter().map(async |(address, (node, _))| {
         let read = read_log(observer, address).await.map_err(|error| node_error(&node, error));

@@ -59,7 +59,7 @@ pub(super) struct BackupCreate {
     bucket: Vec<Name>,
     /// Only the partitions that this node owns.
     #[arg(long, value_name = "NODE")]
-    node: Option<Name>,
+    node: Option<NodeRef>,
     /// Start over instead of resuming an interrupted backup, so that it has every write made until now.
     #[arg(long)]
     no_resume: bool,

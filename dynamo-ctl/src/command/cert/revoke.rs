@@ -21,7 +21,7 @@ use crate::prelude::*;
 pub(super) struct CertRevoke {
     /// Revoke this node's current certificate.
     #[arg(value_name = "NODE", required_unless_present_any = ["serial", "cert"], conflicts_with_all = ["serial", "cert"])]
-    node: Option<Name>,
+    node: Option<NodeRef>,
     /// The certificate's serial number, in hexadecimal.
     #[arg(long, value_name = "SERIAL", value_parser = serial, conflicts_with = "cert")]
     serial: Option<String>,
@@ -104,12 +104,13 @@ impl CertRevoke {
         if let Some(serial) = &self.serial {
             return Ok(RevokedCertificate { serial: serial.clone(), holder: None });
         }
-        let name = self.node.as_ref().ok_or_else(|| Problem::usage("specify a node, --serial or --cert"))?;
-        let node = members.member(name).map_err(|problem| {
+        let typed = self.node.as_ref().ok_or_else(|| Problem::usage("specify a node, --serial or --cert"))?;
+        let node = members.member(typed).map_err(|problem| {
             problem.with_hint(
                 "only node certificates can be selected by name; use --cert FILE or --serial for others",
             )
         })?;
+        let name = &node.name;
         let whoami = identities.iter().find(|whoami| whoami.node == node.node);
         let serial = whoami.and_then(|whoami| whoami.serial.clone()).ok_or_else(|| {
             Problem::new(

@@ -42,7 +42,7 @@ pub(super) struct Health {
     bucket: Option<Name>,
     /// Simulate the loss of these nodes or zones.
     #[arg(long, value_name = "NODE_OR_ZONE,...", value_delimiter = ',')]
-    if_lost: Vec<Name>,
+    if_lost: Vec<NodeRef>,
 }
 
 /// The cluster state and the quorums to evaluate it against.

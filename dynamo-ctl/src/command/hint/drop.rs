@@ -18,10 +18,10 @@ use crate::progress::Mode;
 pub(super) struct HintDrop {
     /// The unreachable node that the hints are for.
     #[arg(long, value_name = "NODE")]
-    owner: Name,
+    owner: NodeRef,
     /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
-    from: Option<Name>,
+    from: Option<NodeRef>,
     /// Also drop unconfirmed hints. Acknowledged writes may be lost.
     #[arg(long)]
     accept_loss: bool,

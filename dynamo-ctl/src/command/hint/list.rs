@@ -16,10 +16,10 @@ use crate::prelude::*;
 pub(super) struct HintList {
     /// Only hints for this node.
     #[arg(long, value_name = "NODE")]
-    owner: Option<Name>,
+    owner: Option<NodeRef>,
     /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
-    from: Option<Name>,
+    from: Option<NodeRef>,
 }
 
 impl Subcommand for HintList {

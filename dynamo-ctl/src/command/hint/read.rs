@@ -20,7 +20,7 @@ pub(super) struct HintReports {
 
 impl HintReports {
     /// Queries every member, or only the named one. Fails if none responds.
-    pub(super) async fn read(members: &Members, only: Option<&Name>) -> Result<Self, Problem> {
+    pub(super) async fn read(members: &Members, only: Option<&NodeRef>) -> Result<Self, Problem> {
         let kept = Self::of(members, members.selected(only)?).await;
         match kept.silent.first() {
             Some((_, problem)) if kept.responses.is_empty() => Err(problem.clone()),

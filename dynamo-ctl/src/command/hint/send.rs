@@ -14,10 +14,10 @@ use crate::progress::Mode;
 pub(super) struct HintSend {
     /// Only hints for this node.
     #[arg(long, value_name = "NODE")]
-    owner: Option<Name>,
+    owner: Option<NodeRef>,
     /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
-    from: Option<Name>,
+    from: Option<NodeRef>,
     /// Progress display; `auto` shows it only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,

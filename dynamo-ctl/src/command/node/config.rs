@@ -21,9 +21,9 @@ use crate::prelude::*;
 /// settings, see `cluster show`.
 #[derive(Debug, Args)]
 pub(super) struct NodeConfig {
-    /// The node, by name or id [default: compare all members].
+    /// The node, by name, id or address [default: compare all members].
     #[arg(value_name = "NODE")]
-    node: Option<Name>,
+    node: Option<NodeRef>,
 }
 
 #[derive(Debug, Serialize)]
@@ -101,7 +101,7 @@ impl Subcommand for NodeConfig {
 }
 
 /// The named node, or else all members sorted by name.
-fn selected<'a>(members: &'a Members, node: Option<&Name>) -> Result<Vec<&'a NodeView>, Problem> {
+fn selected<'a>(members: &'a Members, node: Option<&NodeRef>) -> Result<Vec<&'a NodeView>, Problem> {
     let mut nodes = match node {
         Some(node) => vec![members.known(node)?],
         None => members.members().collect(),

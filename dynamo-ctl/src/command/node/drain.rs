@@ -36,9 +36,9 @@ const NODES_SHOWN: usize = 5;
 /// node or running --undo ends the drain.
 #[derive(Debug, Args)]
 pub(super) struct NodeDrain {
-    /// The node, by name or id, or a zone.
+    /// The node, by name, id or address, or a zone.
     #[arg(value_name = "NODE", required_unless_present = "zone")]
-    node: Option<Name>,
+    node: Option<NodeRef>,
     /// The zone, even if a node has the same name.
     #[arg(long, value_name = "ZONE", conflicts_with = "node")]
     zone: Option<Name>,
@@ -169,11 +169,14 @@ impl fmt::Display for Target {
 
 impl NodeDrain {
     fn target(&self, members: &Members) -> Result<Target, Problem> {
-        let (all, typed) =
-            (&members.view.nodes, self.zone.as_ref().or(self.node.as_ref()).ok_or_else(unexpected_response)?);
-        let is_zone = self.zone.is_some() || lookup::is_zone(all, typed);
-        let nodes = if is_zone { lookup::zone(all, typed)? } else { lookup::node_or_zone(all, typed)? };
-        let name = nodes.first().filter(|_| !is_zone).map_or(typed, |node| &node.name).clone();
+        let all = &members.view.nodes;
+        let zone = self.zone.as_ref().or_else(|| lookup::as_zone(all, self.node.as_ref()?));
+        let nodes = match zone {
+            Some(zone) => lookup::zone(all, zone)?,
+            None => lookup::node_or_zone(all, self.node.as_ref().ok_or_else(unexpected_response)?)?,
+        };
+        let is_zone = zone.is_some();
+        let name = zone.or(nodes.first().map(|node| &node.name)).ok_or_else(unexpected_response)?.clone();
         if nodes.iter().any(|node| !matches!(node.status, Status::Joining | Status::Active | Status::Leaving))
         {
             return Err(Problem::new(Exit::Refused, "not-a-member", format!("{name} is not a member")));
@@ -367,7 +370,7 @@ impl Drained {
         let drains = || statuses.iter().filter(|_| !is_undone).filter_map(|status| status.drain);
         Self {
             dry_run: asked.dry_run,
-            node: asked.node.as_ref().unwrap_or(&target.name).to_string(),
+            node: asked.node.as_ref().and_then(NodeRef::name).unwrap_or(&target.name).to_string(),
             zone: target.is_zone.then(|| target.name.to_string()),
             nodes: statuses.iter().map(|status| status.whoami.name.to_string()).collect(),
             draining: drains().next().is_some(),

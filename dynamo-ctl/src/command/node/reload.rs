@@ -14,9 +14,9 @@ use crate::prelude::*;
 /// case the current ones stay in use.
 #[derive(Debug, Args)]
 pub(super) struct NodeReload {
-    /// The node, by name or id.
+    /// The node, by name, id or address.
     #[arg(value_name = "NODE")]
-    node: Name,
+    node: NodeRef,
 }
 
 #[derive(Debug, Serialize)]

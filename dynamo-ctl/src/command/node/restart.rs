@@ -38,7 +38,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) struct NodeRestart {
     /// The nodes, in this order [default: all members].
     #[arg(value_name = "NODE")]
-    nodes: Vec<Name>,
+    nodes: Vec<NodeRef>,
     /// The shell command that restarts one node.
     #[arg(long, value_name = "COMMAND", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     command: String,
@@ -115,7 +115,7 @@ impl NodeRestart {
             return Err(Problem::refused(error).with_hint("wait for it with `dynamo-ctl op wait`"));
         }
         if self.nodes.is_empty() {
-            return members.selected(None);
+            return Ok(members.members().cloned().collect());
         }
         self.nodes.iter().map(|name| members.member(name).cloned()).collect()
     }

@@ -20,9 +20,9 @@ const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Resources and links come from the node itself, and need an operator or admin profile.
 #[derive(Debug, Args)]
 pub(super) struct NodeShow {
-    /// The node, by name or id.
+    /// The node, by name, id or address.
     #[arg(value_name = "NODE")]
-    node: Name,
+    node: NodeRef,
 }
 
 #[derive(Debug, Serialize)]
@@ -92,7 +92,7 @@ fn next(form: &NodeForm, node: &NodeView, view: &ClusterView) -> Option<String> 
         return None;
     }
     Some(match lookup::check_name_is_free(&view.nodes, node) {
-        Ok(()) => format!("not a member yet; run `dynamo-ctl node join {}` to stage the join", form.typed),
+        Ok(()) => format!("not a member yet; to join, run `dynamo-ctl node join {} --wait`", form.typed),
         Err(Problem { error, hint, .. }) => format!("{error}; {}", hint.unwrap_or_default()),
     })
 }

@@ -2,6 +2,7 @@
 
 use crate::command::op::show::print;
 use crate::consent::announce;
+use crate::form::change::describe;
 use crate::form::operation::OperationForm;
 use crate::prelude::*;
 
@@ -19,9 +20,9 @@ use crate::prelude::*;
 /// back keep the new factor, as `cluster show` reports, until the next `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct OpCancel {
-    /// The operation's id, or a prefix of it.
+    /// The operation's id, or a prefix of it [default: the running one].
     #[arg(value_name = "ID")]
-    id: String,
+    id: Option<String>,
     /// Only show what would be rolled back.
     #[arg(short = 'n', long)]
     dry_run: bool,
@@ -29,12 +30,23 @@ pub(super) struct OpCancel {
 
 impl Subcommand for OpCancel {
     const EFFECT: Effect = Effect::changes::<NoItem>();
-    const EXAMPLES: &[&str] =
-        &["dynamo-ctl op cancel 0123456789abcdef", "dynamo-ctl op cancel 0123 --dry-run"];
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl op cancel",
+        "dynamo-ctl op cancel 0123456789abcdef",
+        "dynamo-ctl op cancel 0123 --dry-run",
+    ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let operation = members.operation(&self.id)?;
+        let operation = match &self.id {
+            Some(id) => members.operation(id)?,
+            None => members.running_operation().ok_or_else(|| {
+                Problem::new(Exit::NotFound, "no-operation", "no operation is running; nothing was changed")
+                    .with_hint(
+                        "`dynamo-ctl plan clear` discards staged changes, and `op list` shows finished ones",
+                    )
+            })?,
+        };
         let (id, stay) = (operation.id, operation.waiting + operation.joint);
         let back = operation.handed_over + operation.settled;
         if operation.state.is_over() {
@@ -55,7 +67,11 @@ impl Subcommand for OpCancel {
             app.output.note(&format!("would cancel: {what}"));
             return Ok(Exit::Ok);
         }
-        announce(&mut app.output, &members.view.name, &format!("cancel operation {id}"));
+        // A failed query must not block the cancellation.
+        let form = OperationForm::fetch(operation, &members).await;
+        let changes =
+            describe(&form.unwrap_or_else(|_| OperationForm::new(operation, &members.view)).changes);
+        announce(&mut app.output, &members.view.name, &format!("cancel operation {id} ({changes})"));
         let Done::Cancelling { version } =
             members.command(app, &Command::Cancel { operation: id }, &["plan show", "op list"]).await?
         else {

@@ -72,11 +72,7 @@ impl Subcommand for OpWait {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let operation = match &self.id {
-            Some(id) => members.operation(id)?,
-            None => members.latest_operation()?,
-        };
-        let id = operation.id;
+        let id = members.operation_or_latest(self.id.as_deref())?.id;
         wait(app, members, id, &self.how).await
     }
 }

@@ -30,7 +30,7 @@ pub(super) async fn begin(
     app: &mut App,
     kind: TaskKind,
     scope_args: &ScopeArgs,
-    peer: Option<&Name>,
+    peer: Option<&NodeRef>,
     how: &TaskArgs,
 ) -> Result<Exit, Stop> {
     let members = Members::find(app).await?;

@@ -18,7 +18,7 @@ pub(super) struct ScopeArgs {
     partition: Option<u32>,
     /// Run only on these nodes.
     #[arg(long, value_name = "NODE", num_args = 1..)]
-    node: Vec<Name>,
+    node: Vec<NodeRef>,
 }
 
 /// A resolved scope, and the nodes that run the task.
@@ -34,7 +34,7 @@ impl ScopeArgs {
         &self,
         members: &Members,
         map: &ClusterMap,
-        peer: Option<&Name>,
+        peer: Option<&NodeRef>,
     ) -> Result<Assignment, Problem> {
         let bucket = self.bucket.as_ref().map(|name| known(map, name)).transpose()?.map(|(id, _)| id);
         let peer = peer.map(|peer| members.member(peer)).transpose()?;

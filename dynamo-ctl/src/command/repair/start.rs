@@ -22,7 +22,7 @@ pub(super) struct RepairStart {
     scope_args: ScopeArgs,
     /// Repair only against this node.
     #[arg(long, value_name = "NODE")]
-    peer: Option<Name>,
+    peer: Option<NodeRef>,
     #[command(flatten)]
     how: TaskArgs,
 }

@@ -32,10 +32,10 @@ pub(super) struct RingMove {
     key: Option<OsString>,
     /// The owner that gives up its place [default: the primary].
     #[arg(long, value_name = "NODE")]
-    from: Option<Name>,
+    from: Option<NodeRef>,
     /// The member that takes it.
     #[arg(long, value_name = "NODE")]
-    to: Name,
+    to: NodeRef,
     #[command(flatten)]
     place: Place,
     /// Only show the plan.

@@ -15,13 +15,13 @@ const ALL: &str = "all";
 pub(super) async fn run(
     app: &mut App,
     members: &Members,
-    from: &Name,
+    from: &NodeRef,
     timeout: Duration,
 ) -> Result<Exit, Stop> {
     let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let observers: Vec<NodeView> =
-        if from.as_str() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
+        if from.to_string() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
     let answers = members.observer().report_of_each(&census::each(&observers, timeout)).await;
     let observations: Vec<Observation> = observers
         .iter()

@@ -13,7 +13,7 @@ use crate::prelude::*;
 pub(super) struct QuarantineList {
     /// Only this node's quarantine.
     #[arg(long, value_name = "NODE")]
-    node: Option<Name>,
+    node: Option<NodeRef>,
 }
 
 impl Subcommand for QuarantineList {

@@ -52,7 +52,7 @@ pub(super) struct RestorableValue {
 
 impl Quarantine {
     /// Reads the quarantine of every member, or only of the named one.
-    pub(super) async fn read(app: &App, members: &Members, only: Option<&Name>) -> Result<Self, Problem> {
+    pub(super) async fn read(app: &App, members: &Members, only: Option<&NodeRef>) -> Result<Self, Problem> {
         let nodes = members.selected(only)?;
         let observer = members.observer().clone().with_timeout(app.global.timeout.unwrap_or(QUERY_TIMEOUT));
         let reading = nodes.iter().map(async |node| {

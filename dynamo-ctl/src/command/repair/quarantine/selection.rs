@@ -18,7 +18,7 @@ pub(super) struct Selection {
     bucket: Option<Name>,
     /// Only this node's quarantine.
     #[arg(long, value_name = "NODE")]
-    pub(super) node: Option<Name>,
+    pub(super) node: Option<NodeRef>,
     /// Encoding of the KEY argument.
     #[arg(long, value_name = "ENCODING", default_value = "utf8")]
     key_encoding: KeyEncoding,
