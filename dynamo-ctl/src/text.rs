@@ -93,18 +93,23 @@ pub fn is_terminal_safe(bytes: &[u8]) -> bool {
     })
 }
 
-/// Escapes control characters in JSON or other machine output. The JSON serializer leaves some of them
-/// unescaped.
+/// Escapes control and invisible characters in JSON or other machine output. The JSON serializer leaves some
+/// of them unescaped.
 pub fn escape_json_controls(json: &str) -> Cow<'_, str> {
-    let needs_escape = |character: char| character.is_control() && !matches!(character, '\n' | '\t');
+    let needs_escape = |character: char| {
+        is_hidden(character) || (character.is_control() && !matches!(character, '\n' | '\t'))
+    };
     // In JSON they occur only inside strings, where this escape is valid.
     escaped(json, needs_escape, |character| format!("\\u{:04x}", u32::from(character)))
 }
 
 /// Escapes invisible characters and bidirectional controls.
 pub fn visible(text: &str) -> Cow<'_, str> {
-    let is_hidden = |character: char| matches!(character, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
     escaped(text, is_hidden, |character| character.escape_unicode().to_string())
+}
+
+fn is_hidden(character: char) -> bool {
+    matches!(character, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
 }
 
 fn escaped(text: &str, needs_escape: impl Fn(char) -> bool, escape: fn(char) -> String) -> Cow<'_, str> {
@@ -221,6 +226,7 @@ mod tests {
         let shown = escape_json_controls(&json);
         assert_eq!(shown, "\"käse\\u009b2J\\u007f\\u001b\"");
         assert_eq!(serde_json::from_str::<String>(&shown).unwrap(), "käse\u{9b}2J\u{7f}\u{1b}");
+        assert_eq!(escape_json_controls("\"a\u{202e}b\""), "\"a\\u202eb\"");
         assert!(matches!(escape_json_controls("{}"), Cow::Borrowed("{}")));
     }
 

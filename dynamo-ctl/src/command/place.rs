@@ -13,7 +13,7 @@ use shared::token::Token;
 use shared::wire::settings::BucketConfig;
 
 use crate::prelude::*;
-use crate::text::{KeyEncoding, is_terminal_safe};
+use crate::text::KeyEncoding;
 
 /// Maximum length of a key preview in a note.
 const KEY_PREVIEW_MAX: usize = 80;
@@ -36,7 +36,7 @@ impl Place {
     }
 }
 
-/// Prints keys, each terminated by a newline or NUL. On a terminal, control characters are escaped. In a
+/// Prints keys, each terminated by a newline or NUL. On a terminal, control and invisible characters are escaped. In a
 /// pipe, a key that contains the terminator is skipped, because the consumer would see two other keys and
 /// might delete them.
 #[derive(Debug)]
@@ -57,8 +57,7 @@ impl KeyLines {
         let end = if self.null { b'\0' } else { b'\n' };
         let is_utf8 = self.encoding == KeyEncoding::Utf8;
         let mut line = if is_utf8 && output.is_terminal {
-            let is_fit = is_terminal_safe(written) && !written.contains(&b'\n');
-            if is_fit { written.to_vec() } else { preview(written, usize::MAX).into_bytes() }
+            preview(written, usize::MAX).into_bytes()
         } else if is_utf8 && written.contains(&end) {
             self.left_out += 1;
             let key = preview(written, KEY_PREVIEW_MAX);
@@ -254,6 +253,7 @@ mod tests {
         assert_eq!(printed(Utf8, false, false, b"a\x1bb"), done("a\x1bb\n"));
         assert_eq!(printed(Utf8, false, true, b"a\x1bb"), done("a\\x1bb\n"));
         assert_eq!(printed(Utf8, false, true, b"a\nb"), done("a\\nb\n"));
+        assert_eq!(printed(Utf8, false, true, "a\u{202e}b".as_bytes()), done("a\\u{202e}b\n"));
         assert_eq!(printed(Utf8, true, false, b"a\nb"), done("a\nb\0"));
         assert_eq!(printed(Hex, false, true, b"a\x1bb"), done("611b62\n"));
     }
