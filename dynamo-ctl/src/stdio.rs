@@ -19,6 +19,7 @@ use tokio::io::Interest;
 use tokio::net::unix::pipe::Sender;
 
 use crate::problem::Problem;
+use crate::units::format_bytes;
 
 /// The maximum size of a context as text, including surrounding whitespace.
 const CONTEXT_TEXT_BYTES_MAX: usize = shared::context::CONTEXT_BYTES_MAX * 2;
@@ -139,6 +140,37 @@ pub async fn bytes(path: &Path, bytes_max: usize) -> Result<Vec<u8>, Problem> {
     read(path, bytes_max).await.map_err(|error| unreadable(path, &error))
 }
 
+/// Like [`bytes()`], and fails as soon as a line exceeds `line_bytes_max`.
+pub async fn lines(path: &Path, bytes_max: usize, line_bytes_max: usize) -> Result<Vec<u8>, Problem> {
+    let path = Some(path).filter(|path| *path != Path::new("-"));
+    let read =
+        move |from: &mut dyn Read| bounded(ShortLines { from, line_bytes: 0, line_bytes_max }, bytes_max);
+    read_with(path, read).await.map_err(|error| unreadable(path, &error))
+}
+
+/// A reader that fails once too many bytes have passed without a line end or NUL.
+struct ShortLines<R> {
+    from: R,
+    /// The bytes since the last read that had a line end.
+    line_bytes: usize,
+    line_bytes_max: usize,
+}
+
+impl<R: Read> Read for ShortLines<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.from.read(buffer)?;
+        let read = buffer.get(..length).unwrap_or_default();
+        // NUL ends a key, but nothing ends in a run of them.
+        let has_end = b"\n\r\0".iter().any(|end| read.contains(end)) && read.iter().any(|&byte| byte != 0);
+        self.line_bytes = if has_end { 0 } else { self.line_bytes + length };
+        if self.line_bytes > self.line_bytes_max {
+            let error = format!("a line exceeds the limit of {}", format_bytes(self.line_bytes_max as u64));
+            return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
+        }
+        Ok(length)
+    }
+}
+
 /// Waits until the reader of standard output closes the pipe. Never completes if that cannot be detected.
 pub async fn stdout_closed() {
     // The duplicate is only polled, never written to, so it can stay in blocking mode like the original.
@@ -160,11 +192,18 @@ pub async fn line() -> Result<String, Problem> {
     read.map_err(|error| unreadable(None, &error))
 }
 
-/// Reads a file, or standard input for `None`. A blocking thread keeps Ctrl-C responsive.
 async fn read(path: Option<&Path>, bytes_max: usize) -> io::Result<Vec<u8>> {
+    read_with(path, move |from| bounded(from, bytes_max)).await
+}
+
+/// Reads a file, or standard input for `None`. A blocking thread keeps Ctrl-C responsive.
+async fn read_with(
+    path: Option<&Path>,
+    read: impl FnOnce(&mut dyn Read) -> io::Result<Vec<u8>> + Send + 'static,
+) -> io::Result<Vec<u8>> {
     match path {
-        Some(path) => bounded(fs::File::open(path)?, bytes_max),
-        None => tokio::task::spawn_blocking(move || bounded(io::stdin().lock(), bytes_max)).await?,
+        Some(path) => read(&mut fs::File::open(path)?),
+        None => tokio::task::spawn_blocking(move || read(&mut io::stdin().lock())).await?,
     }
 }
 
@@ -172,10 +211,11 @@ fn unreadable(path: Option<&Path>, error: &io::Error) -> Problem {
     Problem::unreadable(path.unwrap_or(Path::new("standard input")), error)
 }
 
-fn bounded(from: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
+fn bounded(mut from: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    from.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
-    if bytes.len() > bytes_max {
+    from.by_ref().take(bytes_max as u64).read_to_end(&mut bytes)?;
+    // One more byte in the buffer would double its size. After a short read, a terminal would wait for more input.
+    if bytes.len() == bytes_max && io::copy(&mut from.take(1), &mut io::sink())? > 0 {
         let error = format!("input exceeds the hard limit of {bytes_max} bytes");
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
@@ -232,6 +272,18 @@ mod tests {
     async fn unbounded_context_file_is_rejected() {
         let endless = context_in(Path::new("/dev/zero")).await.unwrap_err();
         assert!(endless.cause.unwrap().contains("hard limit of 131072 bytes"));
+    }
+
+    #[test]
+    fn an_endless_line_is_rejected_long_before_the_size_limit() {
+        let read =
+            |from: &mut dyn Read| bounded(ShortLines { from, line_bytes: 0, line_bytes_max: 100 }, 1 << 20);
+        assert_eq!(read(&mut io::repeat(b'k')).unwrap_err().to_string(), "a line exceeds the limit of 100B");
+        assert!(read(&mut io::repeat(0)).unwrap_err().to_string().starts_with("a line"));
+        for end in ["\n", "\r", "\0"] {
+            let list = ("k".repeat(100) + end).repeat(1_000);
+            assert_eq!(read(&mut list.as_bytes()).unwrap(), list.as_bytes());
+        }
     }
 
     #[test]

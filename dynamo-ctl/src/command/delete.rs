@@ -15,13 +15,16 @@ use crate::consent::announce_key;
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 
-/// Delete one key, or many by prefix or list.
+/// Delete keys by name, prefix or list.
 ///
 /// Reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an
 /// earlier get returned. A concurrent write survives, and is reported on standard error. Exits 4 if the key
 /// does not exist, unless `--if-exists` is given. In a linearizable bucket, a concurrent write makes it exit 5.
 ///
 /// `--if-match` checks and deletes atomically, and needs a majority of the key's replicas.
+///
+/// Several keys can be named, as `xargs` does. They need no confirmation, and are reported like a list. If some do not exist,
+/// the others are deleted, and it exits 4 unless `--if-exists` is given.
 ///
 /// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
 /// value written after its key was read survives, even under last-writer-wins. Missing keys are counted;
@@ -30,16 +33,16 @@ use crate::stdio::{self, ContextFile};
 ///
 /// --from reads the output of `keys`, and the JSON and CSV of `bucket largest` and `slowlog`. CSV needs its
 /// header. Input that could also be a list of literal keys, such as `["user","42"]`, needs --format. If the last
-/// line has no newline, its key is named in a warning, because it may be truncated.
+/// line has no newline, its key is named in a warning, because it may be truncated. A list may have 1GiB, and a line 64MiB.
 ///
 /// JSON and CSV name their bucket, and the keys are deleted there. --bucket overrides that for the output of `keys`.
 /// Any other list is refused if it names another bucket than --bucket, or several.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
-    /// The key.
+    /// The keys.
     #[arg(value_name = "KEY", required_unless_present_any = ["prefix", "from"])]
     #[arg(conflicts_with_all = ["prefix", "from", "format", "Limits"])]
-    key: Option<OsString>,
+    keys: Vec<OsString>,
     /// Delete all keys with this prefix, which must not be empty.
     #[arg(long, value_name = "PREFIX", conflicts_with_all = ["from", "format", "context_in", "context_out"])]
     prefix: Option<OsString>,
@@ -85,12 +88,13 @@ impl Subcommand for Delete {
         "dynamo-ctl delete cart:42 --if-exists",
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl delete cart:42 --context-in seen",
         "dynamo-ctl get cart:42 --version-out v && dynamo-ctl delete cart:42 --if-match $(cat v)",
+        "dynamo-ctl keys --prefix tmp: -0 | xargs -0r dynamo-ctl delete --",
         "dynamo-ctl delete --prefix session: --dry-run",
         "dynamo-ctl keys --prefix tmp: -o jsonl | dynamo-ctl delete --from - --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let Some(key) = &self.key else { return self.run_bulk(app).await };
+        let [key] = self.keys.as_slice() else { return self.run_bulk(app).await };
         let key = self.place.key(key)?;
         let bucket = &self.place.bucket;
         let given = match &self.context_in {

@@ -1,22 +1,27 @@
 //! `get`: the bytes of a key, or its siblings.
 
+use dynamo_client::Client;
 use dynamo_client::types::{Collection, DataType, OperationError};
 use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::update::Version;
 
-use crate::command::place::{Place, ReadArgs};
+use crate::command::place::{Place, ReadArgs, known, map_with};
 use crate::command::types::errors::of_operation;
 use crate::command::types::lines::Lines;
 use crate::command::types::totals::warn_of_read;
 use crate::dump::collection::{self, FieldOut, noun};
 use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
+use crate::output::Format;
 use crate::prelude::*;
 use crate::stdio::ContextFile;
 use crate::text::is_terminal_safe;
 use crate::units::finite_expiry;
 
-/// Print the value of a key.
+/// How many values are held in memory at a time.
+const BATCH_KEYS: usize = 64;
+
+/// Print the values of keys.
 ///
 /// A single value is printed byte for byte; on a terminal a newline follows it.
 ///
@@ -27,11 +32,14 @@ use crate::units::finite_expiry;
 /// asks for a single value, then exits 5.
 ///
 /// With `-o` the output is a document that describes every sibling, or the one that `--sibling` names.
+///
+/// With several keys, a newline follows each value, and `-o json` prints one document for each key. A key that cannot be
+/// printed, such as a missing one, is skipped and named on standard error. The first of those sets the exit status.
 #[derive(Debug, Args)]
 pub(super) struct Get {
-    /// The key.
-    #[arg(value_name = "KEY")]
-    key: OsString,
+    /// The keys.
+    #[arg(value_name = "KEY", required = true)]
+    keys: Vec<OsString>,
     #[command(flatten)]
     place: Place,
     #[command(flatten)]
@@ -51,8 +59,8 @@ pub(super) struct Get {
     /// Print every sibling, each followed by a newline.
     #[arg(long)]
     all: bool,
-    /// With --all: end each value with NUL instead of a newline.
-    #[arg(short = '0', long, requires = "all")]
+    /// End each value with NUL.
+    #[arg(short = '0', long)]
     null: bool,
 }
 
@@ -64,12 +72,14 @@ impl Subcommand for Get {
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
         "dynamo-ctl get cart:42 --version-out v && dynamo-ctl put cart:42 eggs --if-match $(cat v)",
         "dynamo-ctl get cart:42 -o json",
+        "dynamo-ctl get cart:42 photo -o jsonl",
         "dynamo-ctl get cart:42 --sibling 2",
         "dynamo-ctl get photo --raw > photo.jpg",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let key = self.place.key(&self.key)?;
+        let [key] = self.keys.as_slice() else { return self.run_several(app).await };
+        let key = self.place.key(key)?;
         let client = app.client().await?;
         let options = self.read.options(app);
         let got = client.get_any(&self.place.bucket, &key, &options).await?;
@@ -79,20 +89,62 @@ impl Subcommand for Get {
         if let Some(path) = &self.version_out {
             save_version(path, Version::of(&got))?;
         }
-        if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
-            return Err(not_found(&key, &self.place.bucket).into());
-        }
-        warn_of_read(&mut app.output, &self.place.bucket, &key, &got);
-        if let Some(held) = DataType::of(&got).filter(|held| self.raw && held.is_collection()) {
-            return Err(of_operation(&self.place.bucket, &key, OperationError::WrongType(held)).into());
-        }
-        let name_of = |entry: &ClockEntry| entry.node.map(|node| client.map().name_of(node));
-        let found = GetOutput::new(&self.place.bucket, &key, &got, &name_of);
-        self.show(&mut app.output, &got, found)
+        self.print(&mut app.output, &client, &key, &got)
     }
 }
 
 impl Get {
+    async fn run_several(&self, app: &mut App) -> Result<Exit, Stop> {
+        if self.context_out.is_some() || self.version_out.is_some() || self.sibling.is_some() {
+            return Err(Problem::usage("--context-out, --version-out and --sibling take one key").into());
+        }
+        if matches!(app.output.format(), Format::Csv | Format::Name) && !self.raw {
+            let problem =
+                Problem::usage("this output format takes one key, because its rows do not name the key");
+            return Err(problem.with_hint("use -o jsonl").into());
+        }
+        let bucket = &self.place.bucket;
+        let keys = self.keys.iter().map(|key| Ok((bucket.clone(), self.place.key(key)?)));
+        let keys = keys.collect::<Result<Vec<_>, Problem>>()?;
+        let client = app.client().await?;
+        known(&*map_with(&client, bucket).await?, bucket)?;
+        let options = self.read.options(app);
+        let mut skipped = Vec::new();
+        for batch in keys.chunks(BATCH_KEYS) {
+            for ((_, key), got) in batch.iter().zip(client.get_any_batch(batch, &options).await) {
+                match got.map_err(Stop::from).and_then(|got| self.print(&mut app.output, &client, key, &got))
+                {
+                    Ok(_) => {}
+                    Err(Stop::Problem(problem)) if concerns_one_key(&problem) => {
+                        app.output.flush()?;
+                        app.output.note(&format!(
+                            "skipped `{}`: {}",
+                            preview(key.as_bytes(), 80),
+                            problem.error
+                        ));
+                        skipped.push(*problem);
+                    }
+                    Err(stop) => return Err(stop),
+                }
+            }
+        }
+        let error = format!("{} of {} keys skipped", skipped.len(), keys.len());
+        skipped.into_iter().next().map_or(Ok(Exit::Ok), |first| Err(Problem { error, ..first }.into()))
+    }
+
+    fn print(&self, output: &mut Output, client: &Client, key: &Key, got: &Got) -> Result<Exit, Stop> {
+        let bucket = &self.place.bucket;
+        if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
+            return Err(not_found(key, bucket).into());
+        }
+        warn_of_read(output, bucket, key, got);
+        if let Some(held) = DataType::of(got).filter(|held| self.raw && held.is_collection()) {
+            return Err(of_operation(bucket, key, OperationError::WrongType(held)).into());
+        }
+        let name_of = |entry: &ClockEntry| entry.node.map(|node| client.map().name_of(node));
+        self.show(output, got, GetOutput::new(bucket, key, got, &name_of))
+    }
+
     fn show(&self, output: &mut Output, got: &Got, found: GetOutput) -> Result<Exit, Stop> {
         let chosen = self.sibling.map(|number| chosen(got, number)).transpose()?;
         if output.format.is_some() && !self.raw {
@@ -116,7 +168,11 @@ impl Get {
 
     /// Prints every sibling, or only the one selected by --sibling.
     fn show_document(&self, output: &mut Output, found: GetOutput) -> Result<Exit, Stop> {
+        let title = format!("key `{}`", found.shown_key);
         let mut document = found.document();
+        if self.keys.len() > 1 {
+            document.lines.insert(0, title);
+        }
         let is_in_conflict = document.items.len() > 1;
         document.items.retain(|item| self.sibling.is_none_or(|number| number == item.sibling));
         output.document(&document)?;
@@ -135,12 +191,19 @@ impl Get {
             )
             .into());
         };
+        if self.null || self.keys.len() > 1 {
+            return self.show_terminated(output, &[value.as_bytes()]);
+        }
         print_value(output, value.as_bytes(), self.raw)
     }
 
     fn show_all(&self, output: &mut Output, got: &Got) -> Result<Exit, Stop> {
         let values: Vec<&[u8]> =
             got.siblings.iter().filter_map(|s| s.value.as_ref().map(shared::key::Value::as_bytes)).collect();
+        self.show_terminated(output, &values)
+    }
+
+    fn show_terminated(&self, output: &mut Output, values: &[&[u8]]) -> Result<Exit, Stop> {
         if output.is_terminal && !self.raw && !values.iter().all(|value| is_terminal_safe(value)) {
             return Err(binary().into());
         }
@@ -150,6 +213,11 @@ impl Get {
         }
         Ok(Exit::Ok)
     }
+}
+
+/// Whether the other keys can still be printed.
+fn concerns_one_key(problem: &Problem) -> bool {
+    matches!(problem.exit, Exit::NotFound | Exit::Conflict | Exit::Refused | Exit::Partly | Exit::Quorum)
 }
 
 /// Prints a value byte for byte. Unless `is_raw`, a terminal gets only text, and a newline after it.
@@ -223,6 +291,8 @@ struct GetOutput {
     #[serde(rename = "type")]
     data_type: &'static str,
     #[serde(skip)]
+    shown_key: String,
+    #[serde(skip)]
     items: Vec<SiblingRow>,
 }
 
@@ -286,6 +356,7 @@ impl GetOutput {
             replicas: got.replicas,
             clock,
             data_type: DataType::of(got).unwrap_or(DataType::String).name(),
+            shown_key: preview(key.as_bytes(), 80),
             items,
         }
     }
@@ -327,7 +398,6 @@ mod tests {
     use shared::key::Value;
 
     use super::*;
-    use crate::output::Format;
     use crate::output::tests::captured;
 
     #[derive(Parser)]

@@ -22,6 +22,9 @@ use crate::text::KeyEncoding;
 /// may lack recent writes. Also exits 3 if a key contains the separator (newline or NUL): that key is skipped
 /// and reported on standard error.
 ///
+/// `-o csv` writes keys exactly. A spreadsheet may run one that starts with `=`, `+`, `-` or `@` as a formula, so import
+/// the column as text.
+///
 /// With replicas per zone, it lists one site, and warns if writes from another may not have arrived.
 #[derive(Debug, Args)]
 pub(super) struct Keys {
@@ -107,7 +110,7 @@ impl Subcommand for Keys {
         "dynamo-ctl keys",
         "dynamo-ctl keys --prefix cart: --limit 100",
         "dynamo-ctl keys --prefix cart: --limit 100 --after cart:42",
-        "dynamo-ctl keys -0 | xargs -0 -n1 dynamo-ctl get -o json --",
+        "dynamo-ctl keys -0 | xargs -0r dynamo-ctl get -o json --",
         "dynamo-ctl keys --key-encoding hex | sort",
     ];
 

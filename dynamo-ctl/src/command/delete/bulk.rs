@@ -52,12 +52,19 @@ impl Summary {
 
 impl Delete {
     pub(super) async fn run_bulk(&self, app: &mut App) -> Result<Exit, Stop> {
+        if self.context_in.is_some() || self.context_out.is_some() || self.if_match.is_some() {
+            return Err(Problem::usage(
+                "--context-in, --context-out and --if-match take one key; nothing was deleted",
+            )
+            .into());
+        }
+        let named = selection::named(&self.place, &self.keys)?;
         let client = app.client_for_writes(self.dry_run).await?;
         client.map().quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
         let lag = SiteLag::check(app, &client).await;
         let (name, listed) = match &self.from {
             Some(path) => selection::listed(app, &client, &self.place, path, self.format).await?,
-            None => (self.place.bucket.clone(), Vec::new()),
+            None => (self.place.bucket.clone(), named),
         };
         let map = map_with(&client, &name).await?;
         let (id, bucket) = known(&map, &name)?;
@@ -74,6 +81,7 @@ impl Delete {
         let summary = self.delete_all(app, &client, bucket, &keys).await?;
         let matches_nothing =
             self.from.is_some() && !keys.is_empty() && summary.not_found == summary.selected;
+        let not_found = summary.not_found;
         let (lines, deleted, failed) = (vec![summary.line()], summary.deleted, summary.failed);
         app.output.summary("delete-keys", summary, lines, name.as_str())?;
         if failed > 0 {
@@ -90,6 +98,13 @@ impl Delete {
                         "run the command again when `dynamo-ctl status` shows every zone up and without lag",
                     );
             return Err(if deleted > 0 { problem.after_change() } else { problem }.into());
+        }
+        if !self.keys.is_empty() && not_found > 0 && !self.if_exists {
+            let error =
+                format!("{not_found} of {} not found in bucket {name}", count(keys.len() as u64, "key"));
+            let problem = Problem::new(Exit::NotFound, "not-found", error)
+                .with_hint("use --if-exists to ignore missing keys");
+            return Err(if deleted > 0 && !self.dry_run { problem.after_change() } else { problem }.into());
         }
         if matches_nothing && !self.if_exists {
             let error = format!("none of the listed keys exists in bucket {name}");
@@ -118,7 +133,9 @@ impl Delete {
         }
         if !self.dry_run {
             announce(&mut app.output, &map.name, &format!("delete {selected} from bucket {}", bucket.name));
-            confirm_on_tty(&mut app.output, self.yes, &format!("delete {selected}?")).await?;
+            // Keys that are named need no confirmation, however `xargs` groups them.
+            let assume_yes = self.yes || !self.keys.is_empty();
+            confirm_on_tty(&mut app.output, assume_yes, &format!("delete {selected}?")).await?;
             let prefix = self.prefix.as_ref().and_then(|prefix| self.place.key_encoding.decode(prefix).ok());
             record_deletion(app, &bucket.name, prefix.as_deref(), keys.len() as u64).await;
             app.if_interrupted = Some(RESUME.to_owned());
@@ -151,7 +168,12 @@ impl Delete {
             for (key, outcome) in &outcomes {
                 match outcome {
                     Ok(Outcome::Deleted) => summary.deleted += 1,
-                    Ok(Outcome::NotFound) => summary.not_found += 1,
+                    Ok(Outcome::NotFound) => {
+                        summary.not_found += 1;
+                        if !self.keys.is_empty() {
+                            app.output.note(&format!("{}: not found", self.shown(key)));
+                        }
+                    }
                     Ok(Outcome::Kept) => {
                         summary.kept += 1;
                         app.output.note(&format!("{}: kept a concurrent write", self.shown(key)));

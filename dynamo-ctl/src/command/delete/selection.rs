@@ -9,6 +9,12 @@ use crate::command::key_list::{self, ListFormat, Reading};
 use crate::command::place::Place;
 use crate::prelude::*;
 
+/// The distinct keys of the command line.
+pub(super) fn named(place: &Place, arguments: &[OsString]) -> Result<Vec<Key>, Problem> {
+    let keys = arguments.iter().map(|argument| place.key(argument)).collect::<Result<BTreeSet<_>, _>>()?;
+    Ok(keys.into_iter().collect())
+}
+
 pub(super) async fn with_prefix(
     app: &App,
     client: &Client,

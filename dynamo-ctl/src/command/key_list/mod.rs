@@ -20,6 +20,9 @@ use crate::stdio;
 
 const LIST_BYTES_MAX: usize = 1 << 30;
 
+/// Far above the longest key, because compact JSON has the whole list in one line.
+const LINE_BYTES_MAX: usize = 64 << 20;
+
 /// How many lines are looked up to check a guessed format.
 const PROBES_MAX: usize = 256;
 
@@ -45,7 +48,7 @@ pub(super) async fn read(
     path: &Path,
     reading: Reading,
 ) -> Result<Vec<Listed>, Problem> {
-    let input = stdio::bytes(path, LIST_BYTES_MAX).await?;
+    let input = stdio::lines(path, LIST_BYTES_MAX, LINE_BYTES_MAX).await?;
     let parser = Parser { encoding: place.key_encoding, skips_summaries: reading == Reading::Report };
     let reader = Reader { client, bucket: &place.bucket, parser, input: &input };
     let list = match reading {
