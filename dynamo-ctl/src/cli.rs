@@ -1,12 +1,14 @@
 //! Builds the parser from the command tree, and dispatches to the selected subcommand.
 
 mod help;
-pub(crate) mod tips;
+mod search;
+mod tips;
+pub(crate) mod usage;
 
 use std::ffi::OsString;
 
 use clap::error::ErrorKind;
-use clap::{ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use dynamo_handouts::Page;
 use dynamo_handouts::manual::continued;
 
@@ -29,13 +31,17 @@ const EXAMPLES: &[&str] = &[
     "dynamo-ctl status",
     "dynamo-ctl put cart:42 milk",
     "dynamo-ctl get cart:42",
-    "dynamo-ctl keys --prefix cart: -0 | xargs -0 -n1 dynamo-ctl get -o json",
+    "dynamo-ctl keys --prefix cart: -0 | xargs -0r dynamo-ctl get -o json",
 ];
+
+/// These leave the cluster as it is, but write files: `backup create`, and each `export`.
+const WRITE_FILES: [&str; 2] = ["create", "export"];
 
 /// The parser. It is also the only source of the manual pages and the completions.
 pub fn command() -> Command {
     let root = Command::new("dynamo-ctl").version(env!("CARGO_PKG_VERSION")).max_term_width(100);
-    help::by_task(with_examples(with_entries(Global::augment_args(root), ABOUT, top_level()), EXAMPLES))
+    let root = Global::augment_args(root).mut_args(|option| option.hide_short_help(true));
+    help::by_task(with_examples(with_entries(root, ABOUT, top_level()), EXAMPLES))
 }
 
 /// The parser for a command line. Without `--help`, its top-level help fits on one screen.
@@ -84,10 +90,15 @@ fn subcommand(group: &str, entry: &Entry) -> Command {
         EntryKind::Subcommand { effect: Effect::Monitors, arguments, .. } => {
             with_watch_options(arguments(command))
         }
-        EntryKind::Subcommand { arguments, .. } => arguments(command),
+        EntryKind::Subcommand { effect: Effect::Reads, arguments, .. }
+            if !WRITE_FILES.contains(&entry.name) =>
+        {
+            arguments(command)
+        }
+        EntryKind::Subcommand { arguments, .. } => with_yes(arguments(command)),
         EntryKind::Group { about, entries } => with_entries(command, about, entries.iter()),
     };
-    with_examples(command.mut_args(help::with_aliases), &examples(entry))
+    with_examples(help::with_pointer(command).mut_args(help::with_aliases), &examples(entry))
 }
 
 /// A group shows the first example of each of its subcommands.
@@ -117,6 +128,22 @@ fn with_entries(
 fn with_examples(command: Command, examples: &[&str]) -> Command {
     let examples: Vec<_> = examples.iter().map(|line| continued(line).replace('\n', "\n  ")).collect();
     command.help_template(TEMPLATE).before_help(format!("Examples:\n  {}", examples.join("\n  ")))
+}
+
+/// Scripts pass `--yes` to whatever changes something, so it must not be an error where nothing is asked.
+fn with_yes(command: Command) -> Command {
+    let has = |id: &str| command.get_arguments().any(|argument| argument.get_id() == id);
+    if has("yes") {
+        return command;
+    }
+    let help = if has("confirm") {
+        "Has no effect: this command needs --confirm"
+    } else {
+        "Has no effect: this command does not ask for confirmation"
+    };
+    command.arg(
+        Arg::new("yes").short('y').long("yes").action(ArgAction::SetTrue).help(help).hide_short_help(true),
+    )
 }
 
 fn with_watch_options(command: Command) -> Command {

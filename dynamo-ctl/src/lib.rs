@@ -61,9 +61,7 @@ use std::process::ExitCode;
 use std::slice;
 
 use clap::ArgMatches;
-use clap::error::ContextValue;
 use clap::parser::ValueSource;
-use dynamo_handouts::environment;
 
 use crate::app::App;
 use crate::change::Change;
@@ -71,12 +69,8 @@ use crate::cli::Invocation;
 #[cfg(fuzzing)]
 pub use crate::command::fuzz;
 use crate::exit::Exit;
-use crate::output::{Colour, Filter, Format, Output};
+use crate::output::{Filter, Format, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::preview;
-
-/// The most characters of an invalid argument that an error message quotes.
-const ARGUMENT_SHOWN_MAX: usize = 100;
 
 /// Runs the program. `arguments` starts with the program name.
 pub fn run(arguments: &[OsString]) -> ExitCode {
@@ -84,13 +78,13 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
         return answered;
     }
     let arguments = &rewrite_help(arguments);
-    let matches = match environment::matches(|| cli::command_for(arguments), arguments) {
+    let matches = match cli::usage::parse(arguments) {
         Ok(matches) => matches,
-        Err(error) => return report_parse_error(arguments, &cli::tips::with_tip(arguments, error)),
+        Err(error) => return cli::usage::report(arguments, &error),
     };
     let invocation = match Invocation::new(&matches) {
         Ok(invocation) => invocation,
-        Err(error) => return report_parse_error(arguments, &error),
+        Err(error) => return cli::usage::report(arguments, &error),
     };
     let global = &invocation.global;
     let mut output = Output::of_process(global.output, global.color, global.verbose > 0);
@@ -174,63 +168,6 @@ fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> 
     }
     output.filter = Some(Filter::new(filter)?);
     Ok(())
-}
-
-/// Prints a parser error. `--help` and `--version` succeed, and anything else is a usage error.
-fn report_parse_error(arguments: &[OsString], error: &clap::Error) -> ExitCode {
-    if !error.use_stderr() {
-        return match output::print_help(error) {
-            Ok(()) => Exit::Ok.code().into(),
-            Err(_) => Exit::Other.code().into(),
-        };
-    }
-    let requests_json = requests_json(arguments, std::env::var("DYNAMO_OUTPUT").ok());
-    let shortened = truncate_long_arguments(error);
-    match shortened {
-        None if !requests_json => drop(output::print_help(error)),
-        _ => {
-            let format = requests_json.then_some(Format::Json);
-            let mut output = Output::of_process(format, Colour::Never, false);
-            output.problem(&usage(&shortened.unwrap_or_else(|| error.render().to_string())));
-        }
-    }
-    Exit::Usage.code().into()
-}
-
-/// The parser's message with long arguments truncated, so that the reason stays visible. `None` if no
-/// argument is too long.
-fn truncate_long_arguments(error: &clap::Error) -> Option<String> {
-    let words = error.context().filter_map(|(_, value)| match value {
-        ContextValue::String(word) => Some(word),
-        _ => None,
-    });
-    let long = words.filter(|word| word.chars().count() > ARGUMENT_SHOWN_MAX);
-    long.fold(None, |message, word| {
-        let message = message.unwrap_or_else(|| error.render().to_string());
-        Some(message.replace(word, &preview(word.as_bytes(), ARGUMENT_SHOWN_MAX)))
-    })
-}
-
-/// Converts a parser message: its first paragraph becomes the error, and its tip the hint.
-fn usage(rendered: &str) -> Problem {
-    let mut lines = rendered.lines().map(str::trim);
-    let error: Vec<&str> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
-    let tip = lines.find_map(|line| line.strip_prefix("tip: "));
-    Problem::usage(error.join(" ").trim_start_matches("error: ")).with_hint(tip.unwrap_or("see --help"))
-}
-
-/// Whether an unparsable command line requests JSON. Without `-o`, the format from the environment applies.
-fn requests_json(arguments: &[OsString], from_environment: Option<String>) -> bool {
-    let mut texts = arguments.iter().filter_map(|argument| argument.to_str());
-    let mut format = from_environment;
-    while let Some(text) = texts.next() {
-        let requested = match text {
-            "-o" | "--output" => texts.next(),
-            _ => text.strip_prefix("--output=").or_else(|| text.strip_prefix("-o")),
-        };
-        format = requested.map(str::to_owned).or(format);
-    }
-    matches!(format.as_deref(), Some("json" | "jsonl"))
 }
 
 /// Enables library logging from `-vv` upwards.

@@ -18,48 +18,10 @@ use shared::wire::plan::{Blocker, Change};
 
 use crate::fake::FakeCluster;
 use crate::form::sample;
-use crate::{cli, requests_json, rewrite_help, truncate_long_arguments, usage};
-
-#[test]
-fn long_arguments_are_truncated_in_errors() {
-    let (command, long) = (cli::command(), "x".repeat(100_000));
-    for line in [vec!["dynamo-ctl", "keys", "--bucket", &long], vec!["dynamo-ctl", &long]] {
-        let error = command.clone().try_get_matches_from(line).unwrap_err();
-        let message = truncate_long_arguments(&error).unwrap();
-        assert!(message.contains("xxx…") && message.len() < 1000, "{message}");
-    }
-    let short = command.try_get_matches_from(["dynamo-ctl", "keys", "--bucket", "-"]).unwrap_err();
-    assert_eq!(truncate_long_arguments(&short), None);
-}
-
-#[test]
-fn detects_json_output_in_an_invalid_command_line() {
-    let asks = |line: &str, set: Option<&str>| requests_json(&words(line), set.map(str::to_owned));
-    for line in ["x -o json", "x statsu -ojson", "x --output=jsonl", "x --output json"] {
-        assert!(asks(line, None), "{line}");
-    }
-    for line in ["x", "x -o", "x -o table", "x json"] {
-        assert!(!asks(line, None), "{line}");
-    }
-    assert!(asks("x statsu", Some("json")) && !asks("x statsu -o table", Some("json")));
-}
+use crate::rewrite_help;
 
 fn words(line: &str) -> Vec<OsString> {
     line.split(' ').map(OsString::from).collect()
-}
-
-#[test]
-fn usage_errors_keep_the_full_message_and_tip() {
-    let reported = |line: &str| {
-        let problem =
-            usage(&cli::command().try_get_matches_from(words(line)).unwrap_err().render().to_string());
-        (problem.error, problem.hint.unwrap())
-    };
-    let (missing, hint) = reported("dynamo-ctl put k");
-    assert_eq!(missing, "the following required arguments were not provided: <VALUE>");
-    assert_eq!(hint, "see --help");
-    let (unknown, tip) = reported("dynamo-ctl statsu");
-    assert!(unknown.contains("'statsu'") && tip.contains("'status'"), "{unknown}: {tip}");
 }
 
 #[test]
@@ -73,7 +35,7 @@ fn help_subcommand_becomes_the_help_flag() {
 async fn a_node_is_staged_planned_committed_and_waited_for() {
     let fixture = FakeCluster::new();
     let listed = fixture.run("node list").await;
-    assert!(listed.err.contains("`dynamo-ctl node join node-4` to stage the join"), "{listed:?}");
+    assert!(listed.err.contains("`dynamo-ctl node join node-4 --wait`"), "{listed:?}");
     assert_eq!(fixture.run("plan show").await.code, 4, "nothing is staged");
 
     let dry = fixture.run("node join node-4 --dry-run -o json").await;

@@ -9,6 +9,13 @@ pub(super) const BRIEF: &str = "{about-with-newline}\n{before-help}{usage-headin
 
 const MORE: &str = "See `dynamo-ctl --help` for descriptions and global options, and\n`dynamo-ctl help COMMAND` for one command.";
 
+/// Makes `-h` end with a pointer to the global options, which only `--help` lists.
+pub(super) fn with_pointer(command: Command) -> Command {
+    command
+        .after_help("See --help for details and global options, such as -o, --jq and --profile.")
+        .after_long_help("")
+}
+
 /// Lists the commands under their tasks: only the names for `-h`, and with descriptions for `--help`.
 pub(super) fn by_task(root: Command) -> Command {
     let (header, literal) = (*root.get_styles().get_header(), *root.get_styles().get_literal());
@@ -75,6 +82,16 @@ mod tests {
         assert_eq!(names, command().get_subcommands().map(clap::Command::get_name).collect::<Vec<_>>());
         assert!(help.lines().take(24).any(|line| line.starts_with("  put ")), "{help}");
         assert!(options.contains("--profile <NAME>"), "{help}");
+    }
+
+    #[test]
+    fn only_long_help_lists_the_global_options() {
+        for command in ["node", "node join", "get"] {
+            let short = help(&format!("dynamo-ctl {command} -h"));
+            assert!(!short.contains("--no-headers") && short.contains("global options"), "{short}");
+            let long = help(&format!("dynamo-ctl {command} --help"));
+            assert!(long.contains("--no-headers") && !long.contains("See --help"), "{long}");
+        }
     }
 
     #[test]

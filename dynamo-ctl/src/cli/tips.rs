@@ -1,11 +1,14 @@
-//! Suggests the command that an unknown word probably means. A tip runs nothing.
+//! Suggests the command or flag that an unknown word probably means. A tip runs nothing.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 
-use clap::Command;
+use clap::builder::Styles;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
 use dynamo_client::near::near_text;
 
+use super::search::{self, Term, flags, long};
 use super::{aliases, command, top_level};
 use crate::manual::guides::EQUIVALENTS;
 use crate::subcommand::{Effect, Entry, EntryKind};
@@ -16,6 +19,12 @@ const ADDITIVE: [&str; 9] = ["add", "completion", "create", "issue", "join", "pu
 /// Verbs that ask a group to show what it has.
 const SHOWING: [&str; 7] = ["describe", "get", "info", "list", "show", "stats", "status"];
 
+/// Groups that users also try for the commands of other groups.
+const GENERAL: [&str; 2] = ["node", "cluster"];
+
+/// Arguments that may well start with a hyphen.
+const FREE_TEXT: [&str; 4] = ["KEY", "VALUE", "MEMBER", "FIELD"];
+
 const SHOWN_MAX: usize = 4;
 
 /// One spelling of a command or group.
@@ -24,47 +33,209 @@ struct Known {
     is_harmless: bool,
 }
 
-/// Replaces the parser's suggestions, which go by spelling alone and only within one group.
-pub(crate) fn with_tip(arguments: &[OsString], mut error: clap::Error) -> clap::Error {
-    if error.kind() == ErrorKind::InvalidSubcommand {
-        let (words, unknown) = words_of(&command(), arguments);
-        let commands = suggest(&words, unknown);
-        let commands: Vec<_> =
-            commands.iter().take(SHOWN_MAX).map(|it| format!("`dynamo-ctl {it}`")).collect();
-        let tip = if commands.is_empty() {
-            "dynamo-equivalents(7) translates the commands of other tools".to_owned()
-        } else {
-            format!("did you mean {}?", commands.join(" or "))
-        };
-        error.remove(ContextKind::SuggestedSubcommand);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-    } else if error.get(ContextKind::InvalidArg) == Some(&ContextValue::String("-p".to_owned())) {
+/// A command line, as far as it names a command.
+struct Typed<'a> {
+    /// The words without options, in [`plain`] form.
+    words: Vec<String>,
+    /// The first word that is no command, as it was typed.
+    unknown: Option<String>,
+    /// The names of the leading words that are commands.
+    path: Vec<&'a str>,
+    command: &'a Command,
+}
+
+/// Replaces the parser's suggestions, which go by spelling alone and only within one command.
+pub(super) fn with_tip(arguments: &[OsString], mut error: clap::Error) -> clap::Error {
+    let mut root = command().styles(Styles::plain());
+    root.build();
+    let typed = Typed::new(&root, arguments);
+    let tips = match (error.kind(), error.get(ContextKind::InvalidArg)) {
+        (ErrorKind::InvalidSubcommand, _) => command_tips(&root, &typed),
         // It cannot be the short form, as in `dynamo-top`, because `repair` has it for --partition.
-        error
-            .insert(ContextKind::Suggested, ContextValue::StyledStrs(vec!["did you mean --profile?".into()]));
+        (_, Some(ContextValue::String(flag))) if flag == "-p" => vec!["did you mean --profile?".to_owned()],
+        (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) if flag.starts_with("--") => {
+            flag_tips(&root, &typed, flag.trim_start_matches('-'))
+        }
+        _ => return error,
+    };
+    for kind in [ContextKind::SuggestedSubcommand, ContextKind::SuggestedArg, ContextKind::Suggested] {
+        error.remove(kind);
     }
+    if !tips.is_empty() {
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(tips.into_iter().map(Into::into).collect()),
+        );
+    }
+    // The parser's usage line includes the flag that it guessed.
+    error.insert(ContextKind::Usage, ContextValue::StyledStr(typed.command.clone().render_usage()));
     error
 }
 
-/// The words without options, and the position of the first that is no command.
-fn words_of(root: &Command, arguments: &[OsString]) -> (Vec<String>, usize) {
-    let (mut words, mut group, mut known) = (Vec::new(), root, 0);
-    let mut texts = arguments.iter().skip(1).map(|word| word.to_string_lossy());
-    while let Some(text) = texts.next() {
-        let mut options = root.get_arguments().filter(|option| option.get_action().takes_values());
-        if !text.starts_with('-') {
-            if let Some(child) = group.find_subcommand(&*text).filter(|_| known == words.len()) {
-                (group, known) = (child, known + 1);
+impl<'a> Typed<'a> {
+    fn new(root: &'a Command, arguments: &[OsString]) -> Self {
+        let mut typed = Self { words: Vec::new(), unknown: None, path: Vec::new(), command: root };
+        let mut texts = arguments.iter().skip(1).map(|word| word.to_string_lossy());
+        while let Some(text) = texts.next() {
+            let mut options = root.get_arguments().filter(|option| option.get_action().takes_values());
+            if !text.starts_with('-') {
+                typed.push(&text);
+            } else if options.any(|option| {
+                option.get_long().is_some_and(|long| text == format!("--{long}"))
+                    || option.get_short().is_some_and(|short| text == format!("-{short}"))
+            }) {
+                texts.next();
             }
-            words.push(plain(&text));
-        } else if options.any(|option| {
-            option.get_long().is_some_and(|long| text == format!("--{long}"))
-                || option.get_short().is_some_and(|short| text == format!("-{short}"))
-        }) {
-            texts.next();
+        }
+        typed
+    }
+
+    fn push(&mut self, word: &str) {
+        self.words.push(plain(word));
+        if self.unknown.is_some() {
+            return;
+        }
+        match self.command.find_subcommand(word) {
+            Some(child) => {
+                self.path.push(child.get_name());
+                self.command = child;
+            }
+            None => self.unknown = Some(word.to_owned()),
         }
     }
-    (words, known)
+}
+
+fn did_you_mean(choices: &[String]) -> Vec<String> {
+    if choices.is_empty() {
+        return Vec::new();
+    }
+    let quoted: Vec<_> = choices.iter().take(SHOWN_MAX).map(|choice| format!("`{choice}`")).collect();
+    vec![format!("did you mean {}?", quoted.join(" or "))]
+}
+
+fn command_tips(root: &Command, typed: &Typed<'_>) -> Vec<String> {
+    let word = typed.unknown.as_deref().unwrap_or_default();
+    let named = suggest(&typed.words, typed.path.len());
+    let mut tips = did_you_mean(&named.iter().map(|path| format!("dynamo-ctl {path}")).collect::<Vec<_>>());
+    // A plural is more often a topic than a command: `tokens` are also positions on the ring.
+    let is_plural = named.iter().any(|path| word.strip_suffix('s') == Some(path));
+    if named.is_empty() || is_plural {
+        let hits = related(root, typed, word, &named);
+        tips.extend(hits.into_iter().take(SHOWN_MAX - 1).map(|hit| {
+            let flag = hit.flag.map_or_else(String::new, |flag| format!(" {flag}"));
+            format!("`dynamo-ctl {}{flag}`: {}", hit.path, hit.summary)
+        }));
+    }
+    if tips.is_empty() {
+        tips.push("dynamo-equivalents(7) translates the commands of other tools".to_owned());
+    }
+    tips
+}
+
+/// Searches the help of the typed group, leaving out what is already suggested.
+fn related(root: &Command, typed: &Typed<'_>, word: &str, suggested: &[String]) -> Vec<search::Hit> {
+    let all = known(&[], top_level().collect());
+    let is_misspelt = |it: &Known| {
+        let is_typo = |name: &str| is_near(word, name) && !name.ends_with(word) && !word.starts_with(name);
+        it.words.split_last().is_some_and(|(last, above)| above == typed.path && is_typo(last))
+    };
+    if all.iter().any(|it| !it.is_harmless && is_misspelt(it)) {
+        return Vec::new();
+    }
+    let term = Term::new(word);
+    let group = typed.path.join(" ");
+    let mut commands = descendants(typed.command, &group);
+    commands.retain(|(path, _)| suggested.iter().all(|other| path.split(' ').next() != Some(other)));
+    let hits = term.search(&commands);
+    if !hits.is_empty() || !GENERAL.contains(&group.as_str()) {
+        return hits;
+    }
+    let mut commands = descendants(root, "");
+    commands.retain(|(path, _)| {
+        *path != group && all.iter().any(|it| it.is_harmless && it.words.join(" ") == *path)
+    });
+    term.search(&commands).into_iter().filter(search::Hit::is_in_summary).collect()
+}
+
+/// The commands and groups within a group, each with its path.
+fn descendants<'a>(group: &'a Command, path: &str) -> Vec<(String, &'a Command)> {
+    let mut all = Vec::new();
+    for child in group.get_subcommands() {
+        let path = format!("{path} {}", child.get_name()).trim_start().to_owned();
+        all.push((path.clone(), child));
+        all.extend(descendants(child, &path));
+    }
+    all
+}
+
+fn flag_tips(root: &Command, typed: &Typed<'_>, word: &str) -> Vec<String> {
+    let guesses = [
+        did_you_mean(&flags_by_name(typed.command, word)),
+        flags_by_help(typed.command, word),
+        flag_elsewhere(root, typed, word),
+    ];
+    let takes_text = typed.command.get_positionals().any(|argument| {
+        argument.get_value_names().unwrap_or_default().iter().any(|name| FREE_TEXT.contains(&name.as_str()))
+    });
+    match guesses.into_iter().find(|tips| !tips.is_empty()) {
+        Some(tips) => tips,
+        None if takes_text => vec![format!("to pass '--{word}' as a value, put '--' before it")],
+        None => Vec::new(),
+    }
+}
+
+/// The flags that are spelt similarly, or that have the word as a value.
+fn flags_by_name(command: &Command, word: &str) -> Vec<String> {
+    let all = || command.get_arguments().filter(|flag| flag.get_long().is_some() && !flag.is_hide_set());
+    let has_value = |flag: &&Arg| flag.get_possible_values().iter().any(|value| value.get_name() == word);
+    let is_similar = |flag: &&Arg| {
+        let name = long(flag);
+        let is_part = name.split('-').any(|part| part == word) || (word.len() > 2 && name.starts_with(word));
+        // `--no-confirm` is the opposite of `--confirm`.
+        is_part || (is_near(word, name) && word.starts_with("no-") == name.starts_with("no-"))
+    };
+    let valued = all().filter(has_value).map(|flag| format!("--{} {word}", long(flag)));
+    valued.chain(all().filter(is_similar).map(|flag| format!("--{}", long(flag)))).collect()
+}
+
+/// The command's flags whose help has most of the word's parts.
+fn flags_by_help(command: &Command, word: &str) -> Vec<String> {
+    let terms: Vec<Term> = word.split('-').map(Term::new).collect();
+    let score = |flag: &Arg| {
+        let text = format!("{} {}", long(flag), search::help(flag));
+        terms.iter().filter(|term| term.mentions(&text) > 0).count()
+    };
+    let best = flags(command).map(score).max().unwrap_or(0).max(1);
+    let tip = |flag: &Arg| format!("`--{}`: {}", long(flag), search::summary(flag));
+    flags(command).filter(|flag| score(flag) == best).take(SHOWN_MAX - 1).map(tip).collect()
+}
+
+/// The other commands that have this flag. A single word, such as `--count`, may mean something else outside the group.
+fn flag_elsewhere(root: &Command, typed: &Typed<'_>, word: &str) -> Vec<String> {
+    if typed.command.find_subcommand(word).is_some() {
+        return did_you_mean(&[[&["dynamo-ctl"], typed.path.as_slice(), &[word]].concat().join(" ")]);
+    }
+    let mut others = descendants(root, "");
+    if let Some(&group) = typed.path.first()
+        && !word.contains('-')
+    {
+        others.retain(|(path, _)| path.split(' ').next() == Some(group));
+    }
+    let tip = |(path, command): &(String, &Command)| {
+        let flag = flags(command).find(|flag| long(flag) == word)?;
+        Some(format!("`dynamo-ctl {path} --{word}`: {}", search::summary(flag)))
+    };
+    let tips: Vec<String> = others.iter().filter_map(tip).collect();
+    // A flag that many commands have, such as --dry-run, points to none of them.
+    if tips.len() > SHOWN_MAX { Vec::new() } else { tips }
+}
+
+/// Whether a word could be a typo of a name.
+fn is_near(word: &str, name: &str) -> bool {
+    let letters = |text: &str| text.chars().collect::<BTreeSet<_>>();
+    let starts_alike = word.chars().next() == name.chars().next();
+    (starts_alike && !near_text(word, [name.to_owned()]).is_empty())
+        || (name.len() == word.len() && letters(name) == letters(word))
 }
 
 /// Tools differ in case, separators and plurals.
@@ -74,17 +245,16 @@ fn plain(word: &str) -> String {
 }
 
 fn suggest(words: &[String], unknown: usize) -> Vec<String> {
-    let Some((group, rest @ [word, ..])) = words.split_at_checked(unknown) else { return Vec::new() };
+    let Some((group, [word, ..])) = words.split_at_checked(unknown) else { return Vec::new() };
     let all = known(&[], top_level().collect());
     let ours = |is_wanted: &dyn Fn(&[String], bool) -> bool| -> Vec<String> {
         let plainly = |it: &Known| it.words.iter().copied().map(plain).collect::<Vec<_>>();
         all.iter().filter(|it| is_wanted(&plainly(it), it.is_harmless)).map(|it| it.words.join(" ")).collect()
     };
-    let is_near = |last: &String| {
-        let letters = |text: &str| text.chars().collect::<std::collections::BTreeSet<_>>();
-        !near_text(word, [last.clone()]).is_empty()
-            || (last.len() == word.len() && letters(last) == letters(word))
-    };
+    let is_near = |last: &String| is_near(word, last);
+    let is_general = GENERAL.contains(&group.concat().as_str());
+    // The same verb in another group has another object: `bucket create` does not mean `backup create`.
+    let may_leave_group = group.is_empty() || is_general;
     let typed = words.get(..unknown + 2).unwrap_or(words);
     let guesses = [
         translate(typed),
@@ -100,17 +270,17 @@ fn suggest(words: &[String], unknown: usize) -> Vec<String> {
         }),
         translate(words.get(..=unknown).unwrap_or_default()),
         // Within a group, `delete` does not mean the command that deletes keys.
-        ours(&|it, is_harmless| it.last() == Some(word) && (group.is_empty() || is_harmless)),
+        ours(&|it, is_harmless| it.last() == Some(word) && (group.is_empty() || (is_general && is_harmless))),
+        ours(&|it, is_harmless| {
+            let is_cut_short = |last: &String| word.len() > 2 && last.starts_with(word);
+            is_harmless && it.split_last().is_some_and(|(last, above)| above == group && is_cut_short(last))
+        }),
         ours(&|it, is_harmless| {
             is_harmless && it.split_last().is_some_and(|(last, above)| above == group && is_near(last))
         }),
         translate(group),
-        translate(
-            rest.get(..1)
-                .filter(|_| ["node", "cluster"].contains(&group.concat().as_str()))
-                .unwrap_or_default(),
-        ),
-        ours(&|it, is_harmless| is_harmless && it.last().is_some_and(is_near)),
+        if is_general { translate(std::slice::from_ref(word)) } else { Vec::new() },
+        ours(&|it, is_harmless| may_leave_group && is_harmless && it.last().is_some_and(is_near)),
     ];
     guesses.into_iter().find(|commands| !commands.is_empty()).unwrap_or_default()
 }
@@ -153,7 +323,7 @@ mod tests {
 
     fn parse(line: &str) -> clap::Error {
         let arguments: Vec<_> = format!("dynamo-ctl {line}").split(' ').map(OsString::from).collect();
-        with_tip(&arguments, command().try_get_matches_from(&arguments).unwrap_err())
+        crate::cli::usage::parse(&arguments).unwrap_err()
     }
 
     #[test]
@@ -171,10 +341,64 @@ mod tests {
             ("HGETALL user", "map list"),
             ("set greeting hello", "put --update"),
             ("upgrade status", "upgrade show"),
+            ("slow", "slowlog"),
             ("node jion", "node join"),
         ] {
             let shown = parse(typed).to_string();
             assert!(shown.contains(&format!("did you mean `dynamo-ctl {meant}`")), "{typed}: {shown}");
+        }
+    }
+
+    #[test]
+    fn the_help_of_all_commands_is_searched() {
+        for (typed, meant) in [
+            ("tokens", "`dynamo-ctl ring owners`: Show a key's token"),
+            ("siblings", "`dynamo-ctl conflict "),
+            ("merge cart:1", "`dynamo-ctl conflict resolve"),
+            ("bucket create carts", "`dynamo-ctl bucket set`: Create a bucket"),
+            ("heatmap", "`dynamo-ctl latency`"),
+            ("balance", "`dynamo-ctl rebalance`"),
+            ("throttling", "`dynamo-ctl transfer`"),
+            ("anti_entropy", "`dynamo-ctl repair start`"),
+            ("quota", "`dynamo-ctl bucket set --quota-"),
+            ("status --json", "did you mean `--output json`?"),
+            ("keys --perfix a", "did you mean `--prefix`?"),
+            ("put k v --expire 1h", "`--ttl`: "),
+            ("node leave node-3 --follow", "`--wait`: "),
+            ("status --if-lost node-3", "`dynamo-ctl health --if-lost`: "),
+            ("node --list", "did you mean `dynamo-ctl node list`?"),
+            ("put k --v", "put '--' before it"),
+        ] {
+            let shown = parse(typed).to_string();
+            assert!(shown.contains(meant), "{typed}: {shown}");
+        }
+    }
+
+    #[test]
+    fn nothing_unrelated_is_suggested() {
+        for typed in [
+            "pizza",
+            "node paint",
+            "status --banana",
+            "keys --count",
+            "cluster grow",
+            "bench --threads",
+            "node leave n --paint",
+        ] {
+            let shown = parse(typed).to_string();
+            assert!(!shown.contains('`') && !shown.contains("similar"), "{typed}: {shown}");
+        }
+        assert!(!parse("conflict resolve --all").to_string().contains("--null"));
+    }
+
+    #[test]
+    fn any_word_gets_an_error_and_no_panic() {
+        for seed in 0..60_usize {
+            let random = blake3::hash(&seed.to_le_bytes());
+            let piece = |byte: &u8| ["-", "_", "s", "re", "ä", "ing", "key", "İ"][usize::from(byte % 8)];
+            let word: String = random.as_bytes()[..=seed % 5].iter().map(piece).collect();
+            let line = [format!("z{word}"), format!("node z{word}"), format!("status --z{word}")];
+            assert!(parse(&line[seed % 3]).use_stderr(), "{word}");
         }
     }
 

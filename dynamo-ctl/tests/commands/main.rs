@@ -33,6 +33,7 @@ mod restore;
 mod restore_settings;
 mod safeguards;
 mod script;
+mod several_keys;
 mod shape_registry;
 mod shapes;
 #[path = "../operator/shell.rs"]
@@ -43,4 +44,5 @@ mod space;
 mod systemd;
 mod terminal;
 mod types;
+mod usage;
 mod way_out;

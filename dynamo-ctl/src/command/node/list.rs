@@ -47,7 +47,7 @@ fn notes(view: &ClusterView) -> Vec<String> {
     let typed = |node: &&NodeView| lookup::unique_name(&view.nodes, node);
     let can_join: Vec<String> = can_join.iter().map(typed).collect();
     let join = (!can_join.is_empty())
-        .then(|| format!("run `dynamo-ctl node join {}` to stage the join", can_join.join(" ")));
+        .then(|| format!("to join, run `dynamo-ctl node join {} --wait`", can_join.join(" ")));
     let others = cannot.iter().map(|node| {
         format!(
             "{} cannot join because its name is taken; see `dynamo-ctl node show {}`",

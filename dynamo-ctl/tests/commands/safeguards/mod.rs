@@ -43,6 +43,16 @@ fn every_command_is_listed() {
 }
 
 #[test]
+fn every_change_accepts_yes() {
+    let root = dynamo_ctl::cli::command();
+    for (name, ..) in CHANGES {
+        let command = name.split(' ').fold(&root, |group, word| group.find_subcommand(word).unwrap());
+        let mut flags = command.get_arguments();
+        assert!(flags.any(|flag| flag.get_long() == Some("yes") && flag.get_short() == Some('y')), "{name}");
+    }
+}
+
+#[test]
 fn every_change_is_announced_confirmed_and_based_on_a_current_view() {
     let check = Check { site: Site::with_three_nodes(), violations: Mutex::default() };
     check.set_up();
