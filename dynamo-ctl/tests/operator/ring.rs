@@ -112,6 +112,59 @@ fn join_and_leave_lose_no_keys() {
 }
 
 #[test]
+fn one_command_joins_a_node_and_takes_nothing_else_along() {
+    let lab = Lab::new();
+    let _cluster = cluster_with_pending_node(&lab);
+    expect(&lab, 0, &["put", "cart", "milk"]);
+    let nodes = json(&lab, &["node", "list"]);
+    let newcomer = nodes["items"].as_array().unwrap().iter().find(|node| node["name"] == "node-4").unwrap();
+    let address = newcomer["address"].as_str().unwrap();
+
+    let unconfirmed = expect(&lab, 2, &["node", "join", address, "--wait"]);
+    assert!(unconfirmed.stderr.contains("12 replicas will move"), "{unconfirmed:?}");
+    expect(&lab, 4, &["plan", "show"]);
+    expect(&lab, 0, &["node", "weight", "node-1", "2", "--yes"]);
+    let mixed = expect(&lab, 5, &["node", "join", address, "--wait", "--yes"]);
+    assert!(mixed.stderr.contains("weight node-1 2"), "{mixed:?}");
+    assert_eq!(json(&lab, &["plan", "clear", "--yes"])["items"].as_array().unwrap().len(), 1);
+    assert_eq!(status(&lab, "node-4").as_deref(), Some("waiting"));
+
+    let joined = expect(&lab, 0, &["node", "join", address, "--wait", "--yes"]);
+    assert_eq!(status(&lab, "node-4").as_deref(), Some("active"));
+    let partitions = &json(&lab, &["op", "show"])["partitions"];
+    for counted in [format!("{partitions} partitions will change"), format!("of {partitions} partitions")] {
+        assert!(joined.stderr.contains(&counted), "{counted}: {joined:?}");
+    }
+    assert!(joined.text().contains("12 replicas moved"), "{joined:?}");
+
+    // An interrupted run can leave its own change staged.
+    expect(&lab, 0, &["node", "leave", "node-4"]);
+    assert_eq!(json(&lab, &["node", "leave", "node-4", "--wait", "--yes"])["state"], "done");
+    assert_eq!(status(&lab, "node-4").as_deref(), Some("left"));
+    assert_eq!(expect(&lab, 0, &["get", "cart", "--r", "3"]).text(), "milk");
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_command_replaces_a_dead_node_but_yes_does_not_confirm_that() {
+    let lab = Lab::new();
+    let mut cluster = cluster_with_pending_node(&lab);
+    expect(&lab, 0, &["put", "cart", "milk", "--w", "3"]);
+    let replace = |code, confirmation| {
+        expect(&lab, code, &["node", "replace", "node-3", "--by", "node-4", "--wait", confirmation])
+    };
+    replace(9, "--confirm=node-3");
+    cluster.kill9(3);
+    let is_down = r#"any(.items[]; .liveness == "down")"#;
+    expect(&lab, 0, &["node", "list", "--until", is_down, "--watch=200ms"]);
+    assert!(replace(2, "--yes").stderr.contains("pass --confirm=node-3"));
+    expect(&lab, 4, &["plan", "show"]);
+    replace(0, "--confirm=node-3");
+    assert_eq!(status(&lab, "node-4").as_deref(), Some("active"));
+    assert_eq!(expect(&lab, 0, &["get", "cart", "--r", "3", "--strict"]).text(), "milk");
+}
+
+#[test]
 fn invalid_ring_changes_stage_nothing() {
     let lab = Lab::new();
     let _cluster = cluster_with_pending_node(&lab);
@@ -269,7 +322,10 @@ fn cancellation_rolls_back_and_fails_op_wait() {
     let moving = expect(&lab, 0, &["status"]);
     assert!(moving.text().contains(&format!("operation {operation}  running")), "{moving:?}");
     let waiting = OpWait::start(&lab, &operation);
-    expect(&lab, 0, &["op", "cancel", &operation[..8]]);
+    assert_eq!(json(&lab, &["op", "show"])["operation"], *operation);
+    expect(&lab, 9, &["node", "weight", "node-1", "2", "--wait", "--yes"]);
+    expect(&lab, 0, &["op", "cancel", &operation[..8], "--dry-run"]);
+    expect(&lab, 0, &["op", "cancel", "--yes"]);
     expect(&lab, 0, &["transfer", "resume"]);
     let (code, messages) = waiting.finish();
     assert_eq!(code, 14, "{messages}");
@@ -278,6 +334,7 @@ fn cancellation_rolls_back_and_fails_op_wait() {
     let waits = || status(&lab, "node-4").as_deref() == Some("waiting");
     assert!(await_until(TIMEOUT, waits), "it may try again: {:?}", lab.ctl(&["node", "list"]));
     expect(&lab, 5, &["op", "cancel", &operation]);
+    expect(&lab, 4, &["op", "cancel"]);
 }
 
 #[test]

@@ -102,10 +102,7 @@ impl Added<'_> {
             lines.push(format!("  {ctl} node list"));
         } else {
             lines.push(format!("{name} is waiting to join the ring. To add it, run in another terminal:"));
-            lines.push(format!("  {ctl} node list"));
-            lines.push(format!("  {ctl} node join {name}"));
-            lines.push(format!("  {ctl} plan show"));
-            lines.push(format!("  {ctl} plan commit"));
+            lines.push(format!("  {ctl} node join {name} --wait"));
         }
         lines.push(String::new());
         lines.push(format!("Certificate, data and log: {}", self.node.path.display()));

@@ -325,9 +325,7 @@ fn extra_nodes_start_stop_and_resume_independently() {
     assert!(refused.stderr.contains("node-1 to node-2"), "{}", refused.stderr);
 
     let stdout_lines = three.stop();
-    for line in ["dynamo-ctl node list\n", "dynamo-ctl node join node-3\n", "plan show\n", "plan commit\n"] {
-        assert!(stdout_lines.contains(line), "{stdout_lines}");
-    }
+    assert!(stdout_lines.contains("dynamo-ctl node join node-3 --wait\n"), "{stdout_lines}");
     assert!(!cluster.node(3).join("pid").exists());
     user.put("k", "v");
     let refused = lab.run("dynamo-node", &["dev", "--join=node-3", "--zone", "c"]).expect_code(2);

@@ -1,4 +1,4 @@
-//! `node join`, `leave`, `replace`, `remove`, `weight` and `zone`: each stages a change of the ring for `plan commit`.
+//! `node join`, `leave`, `replace`, `remove`, `weight` and `zone`: each stages a change of the ring, or runs it with `--wait`.
 
 use std::collections::BTreeSet;
 
@@ -8,22 +8,28 @@ use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
+use crate::command::op::wait::WaitArgs;
+use crate::command::plan::one_step::{Consent, OneStep};
+use crate::command::plan::report;
 use crate::command::plan::staging::{plan_with, stage};
 use crate::consent::{Confirm, announce};
 use crate::form::change::StagedForm;
 use crate::lookup;
 use crate::prelude::*;
 
-/// Stage adding waiting nodes to the cluster.
+const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::OperationFailed]];
+
+/// Add waiting nodes to the cluster.
 ///
 /// A node is waiting once it runs with a certificate for this cluster, reachable `seeds` and an empty store;
-/// see `node list`. Adding several nodes in one plan moves less data than adding them one by one. No data
-/// moves until `plan commit`.
+/// see `node list`. Adding several nodes in one plan moves less data than adding them one by one.
+///
+/// Without --wait, this only stages the change for `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeJoin {
-    /// The nodes, by name or id.
+    /// The nodes, by name, id or address.
     #[arg(value_name = "NODE", required = true)]
-    nodes: Vec<Name>,
+    nodes: Vec<NodeRef>,
     /// Relative share of the ring for each node.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     weight: u32,
@@ -31,17 +37,22 @@ pub(super) struct NodeJoin {
     #[arg(long, value_name = "ZONE")]
     zone: Option<Name>,
     #[command(flatten)]
-    dry: DryRun,
+    steps: Steps,
 }
 
 impl Subcommand for NodeJoin {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXITS: Exits = EXITS;
     const EXAMPLES: &[&str] = &[
-        "dynamo-ctl node join node-4",
+        "dynamo-ctl node join node-4 --wait",
         "dynamo-ctl node join node-4 node-5 node-6 --weight 2",
         "dynamo-ctl node join node-4 --dry-run",
         "dynamo-ctl node join node-4 && dynamo-ctl plan show && dynamo-ctl plan commit --wait",
     ];
+
+    fn shape(&self) -> Option<&'static str> {
+        self.steps.shape()
+    }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
@@ -52,75 +63,85 @@ impl Subcommand for NodeJoin {
             zone: self.zone.clone(),
         };
         let changes = ensure_distinct(nodes)?.into_iter().map(join).collect();
-        stage(app, &members, changes, self.dry.dry_run).await
+        self.steps.take(app, members, changes, Consent::Yes(self.steps.yes)).await
     }
 }
 
-/// Stage decommissioning live members.
+/// Decommission live members.
 ///
 /// The node streams its data to the new owners before it leaves, so no partition becomes under-replicated.
-/// Its name can return with a new certificate and an empty store. No data moves until `plan commit`.
+/// Its name can return with a new certificate and an empty store.
+///
+/// Without --wait, this only stages the change for `plan commit`.
 ///
 /// For a dead node, use `node replace` if you have a replacement, or `node remove` if not.
 #[derive(Debug, Args)]
 pub(super) struct NodeLeave {
-    /// The nodes, by name or id.
+    /// The nodes, by name, id or address.
     #[arg(value_name = "NODE", required = true)]
-    nodes: Vec<Name>,
+    nodes: Vec<NodeRef>,
     #[command(flatten)]
-    dry: DryRun,
+    steps: Steps,
 }
 
 impl Subcommand for NodeLeave {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXITS: Exits = EXITS;
     const EXAMPLES: &[&str] = &[
-        "dynamo-ctl node leave node-3",
+        "dynamo-ctl node leave node-3 --wait",
         "dynamo-ctl node leave node-3 node-4",
         "dynamo-ctl node leave node-3 --dry-run",
     ];
+
+    fn shape(&self) -> Option<&'static str> {
+        self.steps.shape()
+    }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let nodes = self.nodes.iter().map(|node| members.member(node)).collect::<Result<_, _>>()?;
         let leave = |node: &NodeView| Change::Leave { node: node.name.clone() };
         let changes = ensure_distinct(nodes)?.into_iter().map(leave).collect();
-        stage(app, &members, changes, self.dry.dry_run).await
+        self.steps.take(app, members, changes, Consent::Yes(self.steps.yes)).await
     }
 }
 
-/// Stage replacing a dead member with a waiting node.
+/// Replace a dead member with a waiting node.
 ///
 /// The new node inherits the dead node's partitions, weight and zone, and rebuilds the data from the other
 /// replicas; nothing else moves. Until then those partitions are under-replicated (`plan show` gives the
 /// minimum number of live replicas). Writes stored only on the dead node are lost, and it can never rejoin
-/// under its name. No data moves until `plan commit`.
+/// under its name.
+///
+/// Without --wait, this only stages the change for `plan commit`.
 ///
 /// If the node is only down, restart it instead. Use `node leave` to decommission a live node without losing
 /// redundancy, or `node remove` if there is no replacement.
 #[derive(Debug, Args)]
 pub(super) struct NodeReplace {
-    /// The dead member.
+    /// The dead member, by name, id or address.
     #[arg(value_name = "NODE")]
-    node: Name,
+    node: NodeRef,
     /// The waiting node that replaces it.
     #[arg(long, value_name = "NEW")]
-    by: Name,
+    by: NodeRef,
     #[command(flatten)]
     confirm: Confirm,
     #[command(flatten)]
-    dry: DryRun,
+    steps: Steps,
 }
 
 impl Subcommand for NodeReplace {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXITS: Exits = EXITS;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node replace node-3 --by node-4",
-        "dynamo-ctl node replace node-3 --by node-4 --confirm=node-3",
+        "dynamo-ctl node replace node-3 --by node-4 --confirm=node-3 --wait",
         "dynamo-ctl node replace node-3 --by node-4 --dry-run",
     ];
 
     fn shape(&self) -> Option<&'static str> {
-        Some("node remove")
+        self.steps.shape().or(Some("node remove"))
     }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -129,48 +150,48 @@ impl Subcommand for NodeReplace {
         ensure_distinct(vec![lost, newcomer])?;
         let by = lookup::newcomer(&members.view.nodes, newcomer);
         let change = Change::Replace { node: lost.name.clone(), by };
-        if !self.dry.dry_run {
-            confirm_loss(app, &members, &lost.name, &change, &self.confirm).await?;
-        }
-        stage(app, &members, vec![change], self.dry.dry_run).await
+        self.steps.declare_lost(app, members, change, &self.confirm).await
     }
 }
 
-/// Stage removing a permanently dead member.
+/// Remove a permanently dead member.
 ///
 /// Its partitions are rebuilt on other nodes from the surviving replicas. Until then they are
 /// under-replicated (`plan show` gives the minimum number of live replicas). Writes stored only on the dead
-/// node are lost, and it can never rejoin under its name. No data moves until `plan commit`.
+/// node are lost, and it can never rejoin under its name.
+///
+/// Without --wait, this only stages the change for `plan commit`.
 ///
 /// If the node is only down, restart it instead. Use `node leave` to decommission a live node without losing
 /// redundancy. If you have a replacement, `node replace` moves less data.
 #[derive(Debug, Args)]
 pub(super) struct NodeRemove {
-    /// The node, by name or id.
+    /// The node, by name, id or address.
     #[arg(value_name = "NODE")]
-    node: Name,
+    node: NodeRef,
     #[command(flatten)]
     confirm: Confirm,
     #[command(flatten)]
-    dry: DryRun,
+    steps: Steps,
 }
 
 impl Subcommand for NodeRemove {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXITS: Exits = EXITS;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node remove node-3",
-        "dynamo-ctl node remove node-3 --confirm=node-3",
+        "dynamo-ctl node remove node-3 --confirm=node-3 --wait",
         "dynamo-ctl node remove node-3 --dry-run",
     ];
 
+    fn shape(&self) -> Option<&'static str> {
+        self.steps.shape()
+    }
+
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let name = members.member(&self.node)?.name.clone();
-        let change = Change::Remove { node: name.clone() };
-        if !self.dry.dry_run {
-            confirm_loss(app, &members, &name, &change, &self.confirm).await?;
-        }
-        stage(app, &members, vec![change], self.dry.dry_run).await
+        let change = Change::Remove { node: members.member(&self.node)?.name.clone() };
+        self.steps.declare_lost(app, members, change, &self.confirm).await
     }
 }
 
@@ -200,53 +221,60 @@ async fn confirm_loss(
         Err(problem) => return Err(problem),
     };
     announce(&mut app.output, &members.view.name, &format!("stage the removal of {node}"));
-    app.output.eprint(&[
-        format!(
-            "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."
-        ),
-effect,
-    ]);
+    app.output.eprint(&[report::loss(node), effect]);
     confirm.wait(&mut app.output, node).await
 }
 
-/// Stage a change to a member's weight.
+/// Change a member's weight.
 ///
 /// A node of weight 2 holds twice as many replicas as one of weight 1, if the number of nodes and zones
-/// allows it. No data moves until `plan commit`.
+/// allows it.
+///
+/// Without --wait, this only stages the change for `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeWeight {
-    /// The node, by name or id.
+    /// The node, by name, id or address.
     #[arg(value_name = "NODE")]
-    node: Name,
+    node: NodeRef,
     /// Relative share of the ring; at least 1.
     #[arg(value_name = "WEIGHT", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     weight: u32,
     #[command(flatten)]
-    dry: DryRun,
+    steps: Steps,
 }
 
 impl Subcommand for NodeWeight {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
-    const EXAMPLES: &[&str] =
-        &["dynamo-ctl node weight node-3 2", "dynamo-ctl node weight node-3 2 --dry-run -o json"];
+    const EXITS: Exits = EXITS;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl node weight node-3 2",
+        "dynamo-ctl node weight node-3 2 --wait",
+        "dynamo-ctl node weight node-3 2 --dry-run -o json",
+    ];
+
+    fn shape(&self) -> Option<&'static str> {
+        self.steps.shape()
+    }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let node = members.member(&self.node)?.name.clone();
         let change = Change::Weight { node, weight: self.weight };
-        stage(app, &members, vec![change], self.dry.dry_run).await
+        self.steps.take(app, members, vec![change], Consent::Yes(self.steps.yes)).await
     }
 }
 
-/// Stage moving a member to another failure zone.
+/// Move a member to another failure zone.
 ///
 /// Replicas of a partition go to different zones if there are enough zones. A zone without members needs
-/// --new, which guards against typos. No data moves until `plan commit`.
+/// --new, which guards against typos.
+///
+/// Without --wait, this only stages the change for `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeZone {
-    /// The node, by name or id.
+    /// The node, by name, id or address.
     #[arg(value_name = "NODE")]
-    node: Name,
+    node: NodeRef,
     /// The zone.
     #[arg(value_name = "ZONE")]
     zone: Name,
@@ -254,16 +282,21 @@ pub(super) struct NodeZone {
     #[arg(long)]
     new: bool,
     #[command(flatten)]
-    dry: DryRun,
+    steps: Steps,
 }
 
 impl Subcommand for NodeZone {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXITS: Exits = EXITS;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node zone node-3 rack-b",
         "dynamo-ctl node zone node-3 rack-c --new",
         "dynamo-ctl node zone node-3 rack-b --dry-run",
     ];
+
+    fn shape(&self) -> Option<&'static str> {
+        self.steps.shape()
+    }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
@@ -272,7 +305,7 @@ impl Subcommand for NodeZone {
             check_zone_exists(&self.zone, &members.view)?;
         }
         let change = Change::Zone { node, zone: self.zone.clone(), is_new: self.new };
-        stage(app, &members, vec![change], self.dry.dry_run).await
+        self.steps.take(app, members, vec![change], Consent::Yes(self.steps.yes)).await
     }
 }
 
@@ -298,12 +331,62 @@ fn check_zone_exists(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
         .with_hint(hint))
 }
 
-/// Whether a change is only looked at.
+// How far a command takes its change.
 #[derive(Debug, Args)]
-struct DryRun {
+struct Steps {
+    /// Show the plan, ask, commit it and follow the operation.
+    ///
+    /// Exits 5 if another change is staged, and 9 if the plan is blocked. Nothing stays staged if the plan is refused
+    /// or not confirmed. Ctrl-C only stops the waiting, and --timeout limits it.
+    #[arg(long)]
+    wait: bool,
+    /// Do not ask for confirmation, except to declare a member lost.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    how: WaitArgs,
     /// Show the resulting plan, including changes already staged, without staging anything.
     #[arg(short = 'n', long)]
     dry_run: bool,
+}
+
+impl Steps {
+    fn shape(&self) -> Option<&'static str> {
+        (self.wait && !self.dry_run).then_some("op wait")
+    }
+
+    async fn take(
+        &self,
+        app: &mut App,
+        mut members: Members,
+        changes: Vec<Change>,
+        consent: Consent<'_>,
+    ) -> Result<Exit, Stop> {
+        if !self.wait {
+            return stage(app, &members, changes, self.dry_run).await;
+        }
+        let step = OneStep::plan(&mut members, PlanQuery::new(changes, None)).await?;
+        if self.dry_run {
+            report::print(&mut app.output, step.plan, Some("resulting plan:"))?;
+            app.output.note("nothing was changed");
+            return Ok(Exit::Ok);
+        }
+        step.run(app, members, consent, &self.how).await
+    }
+
+    async fn declare_lost(
+        &self,
+        app: &mut App,
+        members: Members,
+        change: Change,
+        confirm: &Confirm,
+    ) -> Result<Exit, Stop> {
+        let node = change.node().clone();
+        if !self.wait && !self.dry_run {
+            confirm_loss(app, &members, &node, &change, confirm).await?;
+        }
+        self.take(app, members, vec![change], Consent::Loss(&node, confirm)).await
+    }
 }
 
 /// Fails if a node is listed twice.

@@ -144,20 +144,11 @@ impl Subcommand for PlanCommit {
 }
 
 impl PlanCommit {
-    /// Fetches the plan, waiting while its only blockers are suspect nodes.
     async fn plan_after_suspects_settle(&self, members: &mut Members) -> Result<PlanForm, Problem> {
-        let poller = Poller::new(POLL_INTERVAL, Some(SUSPECT_TIMEOUT));
-        loop {
-            let plan = self.chosen(members).await?.plan;
-            if self.insist || self.dry_run || poller.is_over() {
-                return Ok(plan);
-            }
-            members.refresh().await?;
-            if !is_blocked_only_by_suspects(&plan, &members.view) {
-                return Ok(plan);
-            }
-            poller.again().await;
+        if self.insist || self.dry_run {
+            return Ok(self.chosen(members).await?.plan);
         }
+        Ok(after_suspects_settle(members, async |members: &Members| self.chosen(members).await).await?.plan)
     }
 
     async fn chosen(&self, members: &Members) -> Result<PlanFile, Problem> {
@@ -217,6 +208,33 @@ impl PlanCommit {
             _ => Err(unexpected_response().into()),
         }
     }
+}
+
+/// Fetches a plan, waiting while its only blockers are suspect nodes.
+pub(super) async fn after_suspects_settle(
+    members: &mut Members,
+    fetch: impl AsyncFn(&Members) -> Result<PlanFile, Problem>,
+) -> Result<PlanFile, Problem> {
+    let poller = Poller::new(POLL_INTERVAL, Some(SUSPECT_TIMEOUT));
+    loop {
+        let plan = fetch(members).await?;
+        if poller.is_over() {
+            return Ok(plan);
+        }
+        members.refresh().await?;
+        if !is_blocked_only_by_suspects(&plan.plan, &members.view) {
+            return Ok(plan);
+        }
+        poller.again().await;
+    }
+}
+
+/// Whether a staged plan whose commit was refused is worth another try, because nodes were only briefly suspect.
+pub(super) async fn plan_is_still_free(members: &mut Members, plan: &PlanForm) -> bool {
+    tokio::time::sleep(POLL_INTERVAL).await;
+    let fetch = async |members: &Members| plan_with(members, PlanQuery::default()).await;
+    let again = after_suspects_settle(members, fetch).await;
+    again.is_ok_and(|again| again.plan.blockers.is_empty() && again.plan.plan == plan.plan)
 }
 
 /// Whether the plan is blocked only by nodes that are unreachable but not yet marked down.

@@ -8,6 +8,7 @@ pub(crate) mod diff;
 mod export;
 mod file;
 pub(crate) mod measurements;
+pub(crate) mod one_step;
 mod propose;
 pub(crate) mod report;
 mod show;

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use shared::id::Name;
+
 use crate::exit::Exit;
 use crate::form::change::describe;
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
-use crate::output::{Format, Output};
+use crate::output::{Format, Output, table_lines};
 use crate::problem::{Problem, Stop};
 use crate::text::{aligned, becomes, join_truncated};
 use crate::units::{count, format_bytes, format_duration, percent};
@@ -33,7 +35,28 @@ pub(crate) fn overview(plan: &PlanForm) -> Vec<String> {
     [summary(plan), blockers_and_warnings(plan)].concat()
 }
 
-fn effects(plan: &PlanForm) -> [String; 5] {
+/// Like [`overview`], with the table of nodes.
+pub(super) fn review(plan: &PlanFile) -> Vec<String> {
+    [summary(&plan.plan), table_lines(&plan.items), blockers_and_warnings(&plan.plan)].concat()
+}
+
+/// What it means to declare a member lost.
+pub(crate) fn loss(node: &Name) -> String {
+    format!(
+        "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."
+    )
+}
+
+/// The partitions that the operation's progress counts, and how many of them move no data.
+pub(crate) fn partitions_changed(plan: &PlanForm) -> String {
+    let all = count(plan.moves.len() as u64, "partition");
+    match plan.reordered() {
+        0 => format!("{all} will change owners"),
+        reordered => format!("{all} will change owners ({reordered} only in order, which moves no data)"),
+    }
+}
+
+fn effects(plan: &PlanForm) -> [String; 6] {
     let time = match plan.estimate_ms() {
         Some(ms) => format!("about {} at the current limits", format_duration(ms.max(1000))),
         None => "no rate limit".to_owned(),
@@ -49,6 +72,7 @@ fn effects(plan: &PlanForm) -> [String; 5] {
     };
     let permille = |permille: u32| percent(permille.into());
     [
+        partitions_changed(plan),
         format!("{} will move ({minimum})", count(plan.replicas_moved.into(), "replica")),
         format!("{} to copy, {time}", format_bytes(plan.bytes)),
         format!("live replicas during the change: at least {} of {n}{examples}", plan.live_replicas_least),
@@ -70,7 +94,7 @@ pub(super) fn pairs(plan: &PlanForm, all: bool) -> Vec<String> {
     let mut rows = Vec::new();
     for pair in plan.pairs.iter().take(shown) {
         let route = format!("  {} -> {}", pair.source, pair.target);
-        rows.push(vec![route, count(pair.partitions.into(), "partition"), format_bytes(pair.bytes)]);
+        rows.push(vec![route, count(pair.partitions.into(), "replica"), format_bytes(pair.bytes)]);
     }
     let mut lines = aligned(&rows);
     let more = plan.pairs.len().saturating_sub(shown);

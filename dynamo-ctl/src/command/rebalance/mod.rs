@@ -5,20 +5,17 @@ mod report;
 
 use clap::ValueEnum;
 use shared::balance::Measure;
-use shared::id::OperationId;
-use shared::wire::admin::Commit;
 use shared::wire::replication::PlanQuery;
 
 use crate::command::op::wait::{WaitArgs, exit_of, follow};
+use crate::command::plan::one_step::stage_and_commit;
 use crate::command::plan::report::{blocked, blockers_and_warnings};
 use crate::command::plan::staging::staged;
 use crate::command::plan::{apply, by_load};
 use crate::consent::{announce, confirm_or_prompt};
-use crate::form::plan::PlanForm;
 use crate::prelude::*;
-use crate::problem::StateAfter;
 
-/// Even out the nodes' measured requests and data.
+/// Even out skew in the nodes' measured requests and data.
 ///
 /// Shows each node's load now and as predicted, asks, and commits the plan. Follow it with `op wait`, or reverse
 /// it with `op cancel`. If no change gains more than the noise of the measurements, it does nothing and exits 0.
@@ -73,7 +70,7 @@ impl Subcommand for Rebalance {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         app.check_may_monitor()?;
-        let members = Members::find(app).await?;
+        let mut members = Members::find(app).await?;
         // A commit takes everything that is staged.
         apply::is_staged(&staged(&members.view, &members.replication().await?), &PlanQuery::default())?;
         let measures: &[Measure] = match self.by {
@@ -105,7 +102,7 @@ impl Subcommand for Rebalance {
         }
         announce(&mut app.output, &members.view.name, "change the ring as shown");
         confirm_or_prompt(&mut app.output, self.yes, "rebalance?").await?;
-        let operation = commit(app, &members, change, plan).await?;
+        let operation = stage_and_commit(app, &mut members, Some(change), plan).await?;
         app.output
             .note(&format!("started operation {operation}; `dynamo-ctl op cancel {operation}` reverses it"));
         if self.wait {
@@ -119,33 +116,5 @@ impl Subcommand for Rebalance {
             app.output.document(&document)?;
         }
         Ok(Exit::Ok)
-    }
-}
-
-/// Stages the change and commits its plan. If the commit is refused, the change is discarded again.
-async fn commit(
-    app: &mut App,
-    members: &Members,
-    change: PlanQuery,
-    plan: &PlanForm,
-) -> Result<OperationId, Stop> {
-    const SHOWN_BY: &[&str] = &["plan show", "op list"];
-    let plan = plan.plan.as_ref().and_then(|id| id.parse().ok()).ok_or_else(unexpected_response)?;
-    app.if_interrupted =
-        Some("the plan may be staged or committed; check `dynamo-ctl plan show` and `op list`".to_owned());
-    let Done::Staged { numbers, .. } = members.command(app, &Command::Stage(change), SHOWN_BY).await? else {
-        return Err(unexpected_response().into());
-    };
-    let commit = Command::Commit(Commit { plan, insist: false, without_majority: None });
-    match members.command(app, &commit, SHOWN_BY).await {
-        Ok(Done::Committed { operation, .. }) => Ok(operation),
-        Ok(_) => Err(unexpected_response().into()),
-        Err(Stop::Problem(problem)) if problem.outcome != StateAfter::Unknown => {
-            if members.command(app, &Command::Clear { numbers }, SHOWN_BY).await.is_err() {
-                app.output.note("the plan may still be staged; see `dynamo-ctl plan show`");
-            }
-            Err(Stop::Problem(problem))
-        }
-        Err(stop) => Err(stop),
     }
 }
