@@ -13,12 +13,20 @@ use crate::form::plan::PlanFile;
 use crate::prelude::*;
 use crate::text::becomes;
 
+/// A partition's reads are hedged if it has under this percentage of a response from each owner.
+const HEDGED_BELOW_PERCENT: u64 = 95;
+
+/// Hedging is partial unless it affects this percentage of the requests.
+const WHOLE_FROM_PERCENT: u64 = 90;
+
 pub(crate) struct Rebalancing {
     pub(crate) base: Base,
     pub(crate) measurements: Measurements,
     /// Sorted by name, like the loads of `outcome`.
     pub(crate) nodes: Vec<Node>,
     pub(crate) outcome: Outcome,
+    /// Whether served requests are counted as if no read were hedged.
+    pub(crate) ignores_hedging: bool,
     /// What to stage. `None` if nothing gains more than the noise.
     pub(crate) change: Option<PlanQuery>,
     /// The plan of that and the staged changes.
@@ -63,6 +71,7 @@ pub(crate) async fn plan(
         }
     };
     let nodes: Vec<Node> = base.plan.shares.iter().filter(|share| share.weight_after > 0).map(node).collect();
+    let ignores_hedging = by_requests && ignore_partial_hedging(&mut load, &base.map.replicas, &nodes);
     let search = if has_sites { balance_each_zone } else { balance };
     let outcome = search(&Input {
         nodes: &nodes,
@@ -88,7 +97,32 @@ pub(crate) async fn plan(
         let error = "the ring changed during planning; nothing was staged";
         return Err(Problem::new(Exit::Conflict, "stale-plan", error).with_hint("try again"));
     }
-    Ok(Rebalancing { base, measurements, nodes, outcome, change, plan })
+    Ok(Rebalancing { base, measurements, nodes, outcome, ignores_hedging, change, plan })
+}
+
+/// Counts a response from every owner if only some partitions' reads are hedged, and returns whether it did.
+///
+/// Only busy coordinators hedge. Their partitions look cheap, but stop being so once the plan has relieved them.
+fn ignore_partial_hedging(load: &mut [PartitionLoad], lists: &[Vec<NodeId>], nodes: &[Node]) -> bool {
+    let unhedged =
+        |load: &PartitionLoad, owners: &[NodeId]| load.requests.saturating_mul(owners.len() as u64);
+    let is_hedged = |(load, owners): &(&PartitionLoad, &Vec<NodeId>)| {
+        load.responses.saturating_mul(100) < unhedged(load, owners).saturating_mul(HEDGED_BELOW_PERCENT)
+    };
+    let hedged: Vec<_> = load.iter().zip(lists).filter(is_hedged).collect();
+    let all: u64 = load.iter().map(|load| load.requests).sum();
+    let percent = hedged.iter().map(|(load, _)| load.requests).sum::<u64>().saturating_mul(100) / all.max(1);
+    // An idle node would take over reads, and not hedge them.
+    let hedges = |node: &Node| hedged.iter().any(|(_, owners)| owners.first() == Some(&node.id));
+    let is_whole =
+        percent >= WHOLE_FROM_PERCENT && nodes.iter().filter(|node| node.may_be_primary).all(hedges);
+    if percent == 0 || is_whole {
+        return false;
+    }
+    for (load, owners) in load.iter_mut().zip(lists) {
+        load.responses = load.responses.max(unhedged(load, owners));
+    }
+    true
 }
 
 /// Balances the zones one after the other, in the order that replica lists have. They share the limit on moves.
@@ -170,6 +204,57 @@ pub(crate) fn ratio(permille: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Ten seconds of the guide's load: twelve keys, each read 50 times a second. A node that coordinates four of them hedges.
+    fn measured(ring: &[Vec<NodeId>]) -> Vec<PartitionLoad> {
+        let load = |list: &Vec<NodeId>| {
+            let hedges = ring.iter().filter(|other| other[0] == list[0]).count() >= 4;
+            PartitionLoad { requests: 500, responses: if hedges { 1_050 } else { 1_500 }, bytes: 1_000 }
+        };
+        ring.iter().map(load).collect()
+    }
+
+    fn rebalanced(ring: &[Vec<NodeId>]) -> Vec<Vec<NodeId>> {
+        let node = |id| Node {
+            id: NodeId(id),
+            zone: "a".parse().unwrap(),
+            share: 1,
+            spare_bytes: 1 << 40,
+            nearby_permille: 0,
+            may_be_primary: true,
+        };
+        let mut load = measured(ring);
+        let nodes = &[0, 1, 2, 3].map(node);
+        ignore_partial_hedging(&mut load, ring, nodes);
+        let input = Input {
+            nodes,
+            current: ring,
+            start: ring,
+            load: &load,
+            pinned: &BTreeMap::new(),
+            measures: &Measure::ALL,
+            moves_max: u32::MAX,
+            effort: FULL_EFFORT,
+        };
+        balance(&input).unwrap().lists
+    }
+
+    #[test]
+    fn a_second_run_has_nothing_to_do_although_hedging_has_stopped() {
+        let mut unsettled = Vec::new();
+        for seed in 0..200_u32 {
+            let list = |byte: &u8| {
+                let mut nodes = vec![NodeId(0), NodeId(1), NodeId(2), NodeId(3)];
+                [byte % 4, byte / 4 % 3, byte / 12 % 2].map(|place| nodes.remove(place.into())).to_vec()
+            };
+            let ring: Vec<_> = blake3::hash(&seed.to_le_bytes()).as_bytes()[..12].iter().map(list).collect();
+            let first = rebalanced(&ring);
+            if rebalanced(&first) != first {
+                unsettled.push(seed);
+            }
+        }
+        assert_eq!(unsettled, [0; 0]);
+    }
 
     #[test]
     fn replicas_move_only_within_their_site_and_the_limit() {

@@ -4,6 +4,7 @@ use shared::balance::{Measure, NodeLoad};
 
 use super::hot_key::{self, HotKey};
 use crate::command::plan::by_load::{Rebalancing, ratio};
+use crate::command::plan::report::partitions_changed;
 use crate::prelude::*;
 
 /// Two bars and their figures fit in 80 columns.
@@ -78,13 +79,11 @@ pub(super) fn of(
     let unexplained =
         rebalancing.outcome.uneven.iter().filter(|&&of| of == Measure::Stored || hot_keys.is_empty());
     let warnings = unexplained.map(|&measure| why_uneven(measure, is_limited));
-    let reordered =
-        plan.moves.iter().filter(|moved| moved.after.iter().all(|node| moved.before.contains(node)));
     let head = Head {
         window_seconds: rebalancing.measurements.seconds,
         plan: plan.plan.clone(),
         operation: None,
-        primaries_changed: reordered.count(),
+        primaries_changed: plan.reordered(),
         replicas_moved: plan.replicas_moved,
         bytes: plan.bytes,
         time_ms: plan.estimate_ms().unwrap_or(0),
@@ -95,7 +94,11 @@ pub(super) fn of(
     summary.extend(cost(rebalancing, &head));
     summary.extend(head.hot_keys.iter().flat_map(HotKey::lines));
     summary.extend(head.warnings.iter().map(|warning| format!("warning: {warning}")));
-    let lines = vec![format!("measured {}; 1.00 is a node's share", rebalancing.window())];
+    let mut lines = vec![format!("measured {}; 1.00 is a node's share", rebalancing.window())];
+    if rebalancing.ignores_hedging {
+        lines
+            .push("only some nodes hedge reads, so `served` counts each read on all its replicas".to_owned());
+    }
     (Document { kind: "rebalance", head, lines, items: rows(rebalancing) }, summary)
 }
 
@@ -132,10 +135,7 @@ fn cost(rebalancing: &Rebalancing, head: &Head) -> Vec<String> {
     }
     let stored: u64 = rebalancing.outcome.before.iter().map(|node| node.amount(Measure::Stored)).sum();
     vec![
-        format!(
-            "{} will get another primary, which moves no data",
-            count(head.primaries_changed as u64, "partition")
-        ),
+        partitions_changed(&rebalancing.plan.plan),
         format!(
             "{} will move: {} ({} of the data) in about {}",
             count(head.replicas_moved.into(), "replica"),
