@@ -29,21 +29,24 @@ pub(super) type Names = BTreeMap<String, Vec<(String, String)>>;
 pub(super) struct Cache {
     path: Option<PathBuf>,
     addresses: Vec<String>,
+    query: String,
 }
 
 #[derive(Serialize, Deserialize)]
 struct CacheFile {
     /// The profile's addresses. The entry is ignored if they change, since it may describe another cluster.
     addresses: Vec<String>,
+    /// The bucket and prefix of a list of keys. The entry is ignored for any other.
+    query: String,
     names: Names,
 }
 
 impl Cache {
-    pub(super) fn of(name: &Name, profile: &Profile, subject: Subject) -> Self {
+    pub(super) fn of(name: &Name, profile: &Profile, subject: Subject, query: String) -> Self {
         let dir = etcetera::choose_base_strategy().ok().map(|base| base.cache_dir());
         let file = format!("{name}-{}.json", variant_name(&subject));
         let path = dir.map(|dir| dir.join("dynamo").join("completion").join(file));
-        Self { path, addresses: profile.addresses.clone() }
+        Self { path, addresses: profile.addresses.clone(), query }
     }
 
     /// The names, if they are recent enough to skip the query.
@@ -67,14 +70,16 @@ impl Cache {
         // A modification time in the future is a cache miss.
         let age = SystemTime::now().duration_since(written).ok()?;
         let cached: CacheFile = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
-        (age <= age_max && cached.addresses == self.addresses).then_some(cached.names)
+        (age <= age_max && cached.addresses == self.addresses && cached.query == self.query)
+            .then_some(cached.names)
     }
 
     fn write(&self, names: &Names) -> Option<()> {
         let path = self.path.as_ref()?;
         let dir = path.parent()?;
         DirBuilder::new().recursive(true).mode(0o700).create(dir).ok()?;
-        let cached = CacheFile { addresses: self.addresses.clone(), names: names.clone() };
+        let cached =
+            CacheFile { addresses: self.addresses.clone(), query: self.query.clone(), names: names.clone() };
         // Completions may run concurrently. Each writes its own temporary file, and the last rename wins.
         let temp_path = dir.join(format!(".{}.new", std::process::id()));
         fs::write(&temp_path, serde_json::to_vec(&cached).ok()?).ok()?;
@@ -90,12 +95,17 @@ mod tests {
     fn cache_entries_expire_and_are_tied_to_their_cluster() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("cache/dev-cluster.json");
-        let cache = |address: &str| Cache { path: Some(path.clone()), addresses: vec![address.to_owned()] };
+        let cache = |address: &str| Cache {
+            path: Some(path.clone()),
+            addresses: vec![address.to_owned()],
+            query: String::new(),
+        };
         let names: Names = [("member".to_owned(), vec![("node-1".to_owned(), "up".to_owned())])].into();
         assert_eq!(cache("a").stale(), None);
         cache("a").store(&names);
         assert_eq!(cache("a").fresh(), Some(names.clone()));
         assert_eq!(cache("b").fresh(), None, "another cluster");
+        assert_eq!(Cache { query: "other".to_owned(), ..cache("a") }.fresh(), None);
         let set = |at: SystemTime| fs::File::open(&path).unwrap().set_modified(at).unwrap();
         set(SystemTime::now() - FRESH_TTL - Duration::from_secs(1));
         assert_eq!((cache("a").fresh(), cache("a").stale()), (None, Some(names)));
@@ -103,6 +113,6 @@ mod tests {
         assert_eq!(cache("a").stale(), None);
         fs::write(&path, "nonsense").unwrap();
         assert_eq!(cache("a").stale(), None);
-        assert_eq!(Cache { path: None, addresses: Vec::new() }.fresh(), None);
+        assert_eq!(Cache { path: None, ..cache("a") }.fresh(), None);
     }
 }

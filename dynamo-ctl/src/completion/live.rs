@@ -1,6 +1,6 @@
 //! Fetches completion candidates from the cluster, with a short timeout.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use dynamo_client::{ClientError, Observer, Profile, Settings};
@@ -8,42 +8,49 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use shared::map::ClusterMap;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
-use shared::wire::conflict::ConflictsAsked;
-use shared::wire::control::{FromReport, Query, Report};
+use shared::wire::control::{FromReport, Query};
 use shared::wire::replication::ReplicationReport;
 use shared::wire::status::Liveness;
+use tokio::time::Instant;
 
 use crate::completion::cache::Names;
+use crate::completion::keys::Wanted;
 use crate::completion::{Kind, Subject};
 use crate::form::change::{self, describe};
 use crate::form::operation::OperationForm;
 use crate::lookup;
-use crate::text::{is_terminal_safe, variant_name};
+use crate::text::variant_name;
 
-/// A longer list would be too long to choose from.
-const KEYS_MAX: u32 = 200;
-
-/// Fetches the names for `subject`. Returns `None` if no node responds in time.
-pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Option<Names> {
-    let credentials = profile.credentials(Plane::Look).ok()?;
+/// Runs a request. Returns `None` if it takes too long.
+pub(super) fn within<T>(timeout: Duration, request: impl Future<Output = Option<T>>) -> Option<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    let names = runtime.block_on(async {
-        // Requests time out before the overall deadline, so one unresponsive node does not discard the other
-        // responses.
-        let settings = Settings { timeout: within * 4 / 5, ..Settings::default() };
-        let answer = async {
-            let observer = Observer::connect_with(&profile.addresses, &credentials, &settings).await.ok()?;
-            match subject {
-                Subject::Cluster => cluster(&observer).await,
-                Subject::Conflicts => keys(&observer, Kind::Conflict).await,
-                Subject::Quarantine => keys(&observer, Kind::Quarantined).await,
-            }
-        };
-        tokio::time::timeout(within, answer).await.ok()?
-    });
+    let result = runtime.block_on(async { tokio::time::timeout(timeout, request).await.ok()? });
     // Do not wait for pending connection attempts.
     runtime.shutdown_background();
-    names
+    result
+}
+
+/// Fetches the names for `subject`. Returns `None` if no node responds in time.
+pub(super) fn ask(
+    profile: &Profile,
+    subject: Subject,
+    wanted: Option<&Wanted>,
+    timeout: Duration,
+) -> Option<Names> {
+    let credentials = profile.credentials(Plane::Look).ok()?;
+    within(timeout, async {
+        // Requests end before the overall deadline, so one unresponsive node does not discard the other responses.
+        let settings = Settings { timeout: timeout * 9 / 10, ..Settings::default() };
+        let deadline = Instant::now() + settings.timeout;
+        let observer = Observer::connect_with(&profile.addresses, &credentials, &settings).await.ok()?;
+        let kind = match subject {
+            Subject::Cluster => return cluster(&observer).await,
+            Subject::Conflicts => Kind::Conflict,
+            Subject::Quarantine => Kind::Quarantined,
+        };
+        let map = first(&observer, &Query::Map).await?;
+        Some([(variant_name(&kind), wanted?.keys(&observer, &map, subject, deadline).await?)].into())
+    })
 }
 
 async fn cluster(observer: &Observer) -> Option<Names> {
@@ -108,31 +115,4 @@ fn describe_node(node: &NodeView) -> String {
     };
     let status = if node.status == Status::Active { "member".into() } else { variant_name(&node.status) };
     format!("{status}{liveness}, {}", node.address)
-}
-
-/// The union of the keys reported by the profile's nodes, without unprintable ones.
-async fn keys(observer: &Observer, kind: Kind) -> Option<Names> {
-    let query = match kind {
-        Kind::Conflict => Query::Conflicts(ConflictsAsked { limit: KEYS_MAX, ..ConflictsAsked::all() }),
-        _ => Query::Quarantine { after: None, limit: KEYS_MAX },
-    };
-    let answers = observer.fetch_all(observer.addresses(), &query).await;
-    let reports: Vec<Report> = answers.into_iter().filter_map(|(_, answer)| answer.ok()).collect();
-    let mut keys = BTreeMap::new();
-    for report in &reports {
-        match report {
-            Report::Conflicts(page) => keys.extend(
-                page.conflicts
-                    .iter()
-                    .map(|one| (one.key.as_bytes(), format!("{} siblings", one.note.siblings))),
-            ),
-            Report::Quarantine(page) => {
-                keys.extend(page.records.iter().map(|one| (one.key.as_bytes(), "quarantined".to_owned())));
-            }
-            _ => {}
-        }
-    }
-    keys.retain(|key, _| is_terminal_safe(key));
-    let keys = keys.into_iter().map(|(key, about)| (String::from_utf8_lossy(key).into_owned(), about));
-    (!reports.is_empty()).then(|| [(variant_name(&kind), keys.collect())].into())
 }

@@ -4,6 +4,7 @@
 //! is written.
 
 mod cache;
+mod keys;
 mod live;
 
 use std::ffi::OsString;
@@ -21,6 +22,7 @@ use shared::id::Name;
 use crate::cli;
 use crate::command::explain;
 use crate::completion::cache::Cache;
+use crate::completion::keys::Wanted;
 use crate::text::variant_name;
 
 /// Keeps a completion within 150 ms, including the startup of this program and of the shell's subprocess.
@@ -40,6 +42,8 @@ enum Kind {
     Staged,
     Conflict,
     Quarantined,
+    /// The label of a sibling.
+    Label,
     /// The code of an error, an exit status or a finding.
     Code,
     /// The code of a finding.
@@ -80,6 +84,7 @@ impl Kind {
             (_, "bucket", _) | (["bucket", "show" | "set" | "delete"], _, "BUCKET" | "NAME") => Self::Bucket,
             (["op", ..], _, "ID") => Self::Operation,
             (["plan", "clear"], _, "NUMBER") => Self::Staged,
+            (["conflict", "resolve"], "keep", _) => Self::Label,
             (["conflict", ..], _, "KEY") => Self::Conflict,
             (["repair", "quarantine", ..], _, "KEY") => Self::Quarantined,
             _ => return None,
@@ -88,7 +93,7 @@ impl Kind {
 
     fn subject(self) -> Option<Subject> {
         match self {
-            Self::Profile | Self::Code | Self::Finding | Self::Threshold | Self::Column => None,
+            Self::Profile | Self::Label | Self::Code | Self::Finding | Self::Threshold | Self::Column => None,
             Self::Member
             | Self::MemberOrZone
             | Self::Waiting
@@ -139,7 +144,7 @@ fn builtin_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec
 
 fn dynamic_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec<Candidate>> {
     let profiles = Profiles::load(context.given("config").map(PathBuf::from).as_deref()).ok()?;
-    let Some(subject) = kind.subject() else {
+    if kind == Kind::Profile {
         let about = |addresses: &[String]| addresses.join(", ");
         return Some(
             profiles
@@ -147,11 +152,18 @@ fn dynamic_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec
                 .map(|(name, profile)| Candidate::new(name.as_str(), about(&profile.addresses)))
                 .collect(),
         );
-    };
+    }
     let requested: Option<Name> = context.given("profile").and_then(|name| name.parse().ok());
     let (name, profile) = profiles.choose(requested.as_ref()).ok()?;
-    let cache = Cache::of(&name, &profile, subject);
-    let fetch = || live::ask(&profile, subject, FETCH_TIMEOUT).inspect(|names| cache.store(names));
+    if kind == Kind::Label {
+        // Labels change with the siblings, and values do not belong in a cache.
+        return live::within(FETCH_TIMEOUT, keys::labels(&profile, context));
+    }
+    let subject = kind.subject()?;
+    let wanted = if subject == Subject::Cluster { None } else { Some(Wanted::of(context, subject)?) };
+    let cache = Cache::of(&name, &profile, subject, format!("{wanted:?}"));
+    let fetch =
+        || live::ask(&profile, subject, wanted.as_ref(), FETCH_TIMEOUT).inspect(|names| cache.store(names));
     let names = cache.fresh().or_else(fetch).or_else(|| cache.stale())?;
     let of = |kind: Kind| names.get(&variant_name(&kind));
     let is_both = kind == Kind::MemberOrZone;
@@ -215,6 +227,7 @@ mod tests {
             ("dynamo-ctl doctor --only ", Kind::Finding),
             ("dynamo-ctl doctor --threshold ", Kind::Threshold),
             ("dynamo-ctl conflict show ", Kind::Conflict),
+            ("dynamo-ctl conflict resolve k --keep ", Kind::Label),
             ("dynamo-ctl repair quarantine restore ", Kind::Quarantined),
         ] {
             assert_eq!(kinds(line), [kind], "{line}");

@@ -38,7 +38,7 @@ pub struct CompletionContext<'a> {
     pub argument: &'a str,
     /// The argument's value name, such as `NODE`.
     pub value: &'a str,
-    /// The preceding options and their values.
+    /// The preceding options and positional arguments, with their values.
     pub given: Vec<(&'a str, &'a str)>,
     /// The part of the value typed so far.
     pub partial: &'a str,
@@ -47,7 +47,7 @@ pub struct CompletionContext<'a> {
 }
 
 impl CompletionContext<'_> {
-    /// The last value given for an option.
+    /// The last value given for an argument.
     pub fn given(&self, argument: &str) -> Option<&str> {
         self.given.iter().rev().find(|(known, _)| *known == argument).map(|(_, value)| *value)
     }
@@ -221,11 +221,12 @@ impl<'a> ParseState<'a> {
         let mut value_name = value_name.split('|');
         let possible = argument.get_possible_values();
         let words = if possible.is_empty() {
+            let ids = self.command.get_positionals().map(|positional| positional.get_id().as_str());
             let wanted = CompletionContext {
                 path: self.path.clone(),
                 argument: argument.get_id().as_str(),
                 value: value_name.next().unwrap_or_default(),
-                given: self.given.clone(),
+                given: self.given.iter().copied().chain(ids.zip(self.before.iter().copied())).collect(),
                 partial,
                 before: if argument.is_positional() {
                     self.before.clone()
