@@ -41,7 +41,7 @@ pub struct Install {
     prefix: PathBuf,
     /// Only show what would be done.
     #[arg(short = 'n', long)]
-    dry_run: bool,
+    pub dry_run: bool,
 }
 
 /// The base directories of an installation.

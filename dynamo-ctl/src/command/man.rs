@@ -1,5 +1,8 @@
 //! `man`: prints, writes or installs the man pages.
 
+use std::io::ErrorKind;
+use std::process;
+
 use dynamo_handouts::Page;
 
 use crate::install::{Install, InstallDirs, InstallFile};
@@ -9,7 +12,8 @@ use crate::prelude::*;
 /// Print, write or install the man pages of all three programs.
 ///
 /// Without a directory, prints one page for `man -l`. After --install, use `man dynamo`, `man
-/// dynamo-ctl-put`, `man dynamo-node.toml` and so on.
+/// dynamo-ctl-put`, `man dynamo-node.toml` and so on. Installing and uninstalling update the index of `apropos`, with
+/// `mandb` or `makewhatis`.
 #[derive(Debug, Args)]
 pub(super) struct ManPages {
     /// Write all pages to this directory; created if missing.
@@ -46,7 +50,12 @@ impl Subcommand for ManPages {
                 }
             };
             let files: Vec<InstallFile> = pages.into_iter().map(placed).collect();
-            return self.install.run(app, "manual pages", &files, &setup_instructions(&places, &folder));
+            let exit =
+                self.install.run(app, "manual pages", &files, &setup_instructions(&places, &folder))?;
+            if !self.install.dry_run && folder.is_dir() {
+                index(&mut app.output, &folder);
+            }
+            return Ok(exit);
         }
         match &self.dir {
             Some(dir) => write(app, dir, &pages),
@@ -77,6 +86,27 @@ fn write(app: &mut App, dir: &Path, pages: &[Page]) -> Result<Exit, Stop> {
     }
     app.output.detail(&format!("wrote {} pages to {}", pages.len(), dir.display()));
     Ok(Exit::Ok)
+}
+
+/// Updates the index that `apropos` searches. The pages work without it, so a failure is only noted.
+fn index(output: &mut Output, folder: &Path) {
+    for (program, options) in [("mandb", &["--quiet"][..]), ("makewhatis", &[])] {
+        let cause = match process::Command::new(program).args(options).arg(folder).output() {
+            Ok(done) if done.status.success() => return remove_empty_caches(folder),
+            Ok(done) => format!("{}: {}", done.status, String::from_utf8_lossy(&done.stderr).trim()),
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            Err(error) => error.to_string(),
+        };
+        return output.note(&format!("`apropos` may be out of date, because {program} failed: {cause}"));
+    }
+    output.detail("the pages are not indexed, because neither mandb nor makewhatis is installed");
+}
+
+/// `mandb` creates these, and `man` would fill them with formatted pages that outlive `--uninstall`.
+fn remove_empty_caches(folder: &Path) {
+    for cache in ["cat1", "cat5", "cat7"] {
+        let _ = std::fs::remove_dir(folder.join(cache));
+    }
 }
 
 /// Advice to set `MANPATH`, unless `man` finds the pages by itself next to a directory in `PATH`.

@@ -48,8 +48,9 @@ fn in_zsh(lab: &Lab, line: &str, wanted: &str) -> Output {
     shell(lab, "zsh -f tab.zsh")
 }
 
+/// The files, without the index of the man pages.
 fn files_below(dir: &Path) -> Vec<String> {
-    let found = Command::new("find").arg(dir).args(["-type", "f"]).output().unwrap();
+    let found = Command::new("find").arg(dir).args(["-type", "f", "!", "-name", "*.db"]).output().unwrap();
     let mut files: Vec<String> =
         String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect();
     files.sort();
@@ -106,6 +107,8 @@ fn completions_and_man_pages_install_work_and_uninstall() {
         let shown = man(page).expect_code(0);
         assert!(shown.text().to_lowercase().contains(&words.to_lowercase()), "man {page}: {}", shown.text());
     }
+    let found = lab.shell_in(lab.path(), "apropos rebalance", &[("MANPATH", &manual)]).expect_code(0);
+    assert!(found.text().contains("dynamo-ctl-rebalance"), "{found:?}");
 
     // With the cluster down, cached names are still offered, and no error is shown.
     cluster.stop();
@@ -119,6 +122,33 @@ fn completions_and_man_pages_install_work_and_uninstall() {
     lab.ctl(&["completion", "--uninstall"]).expect_code(0);
     lab.ctl(&["man", "--uninstall"]).expect_code(0);
     assert_eq!(files_below(&lab.path().join("data")), [foreign.display().to_string()]);
+}
+
+#[test]
+fn keys_complete_by_bucket_and_prefix_and_siblings_by_label() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
+    lab.ctl(&["completion", "--install"]).expect_code(0);
+    lab.ctl(&["bucket", "set", "carts"]).expect_code(0);
+    for (bucket, keys) in [("default", 300), ("carts", 2)] {
+        let line =
+            |key| format!(r#"{{"key":"{bucket}-{key}","siblings":[{{"value":"a"}},{{"value":"b"}}]}}"#);
+        let lines: Vec<String> = (0..keys).map(line).collect();
+        lab.ctl_with_stdin(&["import", "-b", bucket], lines.join("\n").as_bytes()).expect_code(0);
+    }
+    let matching: Vec<String> =
+        ["default-29".to_owned()].into_iter().chain((290..300).map(|key| format!("default-{key}"))).collect();
+    offered(|| in_bash(&lab, "dynamo-ctl conflict show default-29"), &matching);
+    offered(
+        || in_bash(&lab, "dynamo-ctl conflict show -b carts "),
+        &["carts-0", "carts-1"].map(str::to_owned),
+    );
+    assert_eq!(in_bash(&lab, "dynamo-ctl conflict show carts-"), [""]);
+    let shown =
+        lab.ctl(&["conflict", "show", "-b", "carts", "carts-1", "--jq", ".items[].keep"]).expect_code(0);
+    let labels: Vec<String> = shown.text().lines().map(str::to_owned).collect();
+    assert_eq!(labels.len(), 2);
+    offered(|| in_bash(&lab, "dynamo-ctl conflict resolve carts-1 -b carts --keep "), &labels);
 }
 
 #[test]
