@@ -210,7 +210,13 @@ pub fn plain(
     let (bucket, expires_ms) = (bucket.transpose()?, expires_ms.map(expiry).transpose()?);
     expires_ms.map_or(Ok(()), check_is_millis)?;
     let key = Key::new(key.to_owned()).map_err(|error| error.to_string())?;
-    let sibling = ImportSibling { value: Some(value.into()), collection: None, expires_ms, written_ms: None };
+    let sibling = ImportSibling {
+        value: Some(value.into()),
+        collection: None,
+        expires_ms,
+        written_ms: None,
+        conditions: None,
+    };
     Ok(Record { bucket, key, siblings: vec![sibling], replaced_by: None })
 }
 
@@ -346,7 +352,8 @@ mod tests {
                 value: Some("milk".into()),
                 collection: None,
                 expires_ms: None,
-                written_ms: None
+                written_ms: None,
+                conditions: None
             }]
         );
         assert_eq!(read(b" \t\r"), Ok(Line::Blank));

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use shared::key::Value;
 use shared::map::ClusterMap;
 use shared::wire::client::Sibling;
+use shared::wire::conflict::Circumstances;
 use shared::wire::types::{Collection, DataType};
 
 use super::collection::{self, FieldOut, FieldsIn};
@@ -54,6 +55,9 @@ pub struct SiblingOut {
     written_ms: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     written_by: Option<String>,
+    /// Only in the file of `conflict resolve --save`. Releases before 0.7 reject it, and must be able to read exports and backups.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    conditions: Option<Circumstances>,
 }
 
 impl SiblingOut {
@@ -61,6 +65,11 @@ impl SiblingOut {
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
         let writer = sibling.dot.node.filter(|_| DataType::of_sibling(sibling).is_none());
         Self { written_by: writer.map(|node| map.name_of(node)), ..Self::without_writer(sibling) }
+    }
+
+    /// Also keeps the conditions of the write, so that an undo restores the cause of the conflict.
+    pub fn saved(sibling: &Sibling, map: &ClusterMap) -> Self {
+        Self { conditions: Some(sibling.circumstances), ..Self::new(sibling, map) }
     }
 
     /// A value or a tombstone that is not written yet.
@@ -86,6 +95,7 @@ impl SiblingOut {
             expires_ms: finite_expiry(sibling.expires_ms),
             written_ms: sibling.wall_ms,
             written_by: None,
+            conditions: None,
         }
     }
 }
@@ -105,6 +115,7 @@ pub struct SiblingIn {
     pub(super) written_ms: Option<u64>,
     #[serde(rename = "written_by")]
     pub(super) _written_by: Option<String>,
+    pub(super) conditions: Option<Circumstances>,
 }
 
 /// A validated sibling to import.
@@ -118,6 +129,8 @@ pub struct ImportSibling {
     pub expires_ms: Option<u64>,
     /// When it was first written, if the input says so.
     pub written_ms: Option<u64>,
+    /// The conditions of that write, if the input has them.
+    pub conditions: Option<Circumstances>,
 }
 
 impl SiblingIn {
@@ -134,7 +147,8 @@ impl SiblingIn {
             (Some(_), true) => return Err("a sibling must have `value` or `deleted`, not both".to_owned()),
             (None, false) => return Err("a sibling is missing its `value`".to_owned()),
         };
-        Ok(ImportSibling { value, collection, expires_ms: self.expires_ms, written_ms: self.written_ms })
+        let Self { expires_ms, written_ms, conditions, .. } = self;
+        Ok(ImportSibling { value, collection, expires_ms, written_ms, conditions })
     }
 }
 

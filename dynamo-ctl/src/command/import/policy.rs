@@ -194,6 +194,7 @@ mod tests {
             collection: None,
             expires_ms: None,
             written_ms: None,
+            conditions: None,
         };
         values.iter().map(wanted).collect()
     }
@@ -253,8 +254,13 @@ mod tests {
         let mut existing = found(&["a"]);
         existing[0].expires_ms = Some(1_000_000);
         let decide = |expires_ms| {
-            let wanted =
-                [ImportSibling { value: Some("a".into()), collection: None, expires_ms, written_ms: None }];
+            let wanted = [ImportSibling {
+                value: Some("a".into()),
+                collection: None,
+                expires_ms,
+                written_ms: None,
+                conditions: None,
+            }];
             Policy::Refuse.decide(&existing, &wanted, ConflictPolicy::Siblings)
         };
         assert_eq!(decide(None), Decision::Occupied);

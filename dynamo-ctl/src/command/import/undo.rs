@@ -57,6 +57,7 @@ mod tests {
             collection: None,
             expires_ms: None,
             written_ms: Some(ms),
+            conditions: None,
         };
         let stored = |&(value, wall_ms): &Version| Sibling {
             wall_ms,

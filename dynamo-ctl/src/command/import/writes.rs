@@ -75,7 +75,9 @@ impl Target {
             return None;
         }
         // Under last-writer-wins, the node dates a recent time back further to allow for clock skew.
-        Some(Origin::new(version.written_ms.unwrap_or(u64::MAX).min(self.read_ms), policy))
+        let mut origin = Origin::new(version.written_ms.unwrap_or(u64::MAX).min(self.read_ms), policy);
+        origin.circumstances = version.conditions;
+        Some(origin)
     }
 }
 
@@ -94,7 +96,13 @@ mod tests {
     };
 
     fn version(value: Option<&'static str>, written_ms: Option<u64>) -> ImportSibling {
-        ImportSibling { value: value.map(Into::into), collection: None, expires_ms: None, written_ms }
+        ImportSibling {
+            value: value.map(Into::into),
+            collection: None,
+            expires_ms: None,
+            written_ms,
+            conditions: None,
+        }
     }
 
     #[test]

@@ -287,7 +287,7 @@ impl Reader {
             }
             _ => return Ok(None),
         }
-        Ok(Some(ImportSibling { value, collection, expires_ms, written_ms: None }))
+        Ok(Some(ImportSibling { value, collection, expires_ms, written_ms: None, conditions: None }))
     }
 
     /// A field that was meant to expire must not be kept forever.

@@ -114,7 +114,13 @@ impl Writer {
     }
 
     pub(super) async fn delete(self, bucket: Name, keys: Vec<Key>) -> Vec<LineResult> {
-        let tombstone = ImportSibling { value: None, collection: None, expires_ms: None, written_ms: None };
+        let tombstone = ImportSibling {
+            value: None,
+            collection: None,
+            expires_ms: None,
+            written_ms: None,
+            conditions: None,
+        };
         let line = |(line, key)| ImportLine {
             line,
             bucket: bucket.clone(),
