@@ -21,6 +21,10 @@ use crate::units::micros_short;
 /// WORK is a client's share of the last minute's work: an estimate of the CPU time that it cost all nodes. It counts reads, writes,
 /// bytes, the keys that listings read, the size of updated sets and maps, and the running time of scripts, but no waiting.
 /// Nodes before release 0.5 do not report it.
+///
+/// SIBLINGS counts a client's puts and deletes that left their key with siblings, since the nodes started. NO CONTEXT, in the
+/// wide table, counts those that had no context: that client writes without reading. Siblings that only meet later, as after a
+/// network partition, are not counted. Nodes before release 0.7 count none.
 #[derive(Debug, Args)]
 pub(super) struct ClientList {
     /// Only the clients of this node.
@@ -49,6 +53,7 @@ enum Order {
     Bytes,
     Latency,
     Work,
+    Siblings,
 }
 
 impl Subcommand for ClientList {
@@ -57,6 +62,7 @@ impl Subcommand for ClientList {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl client list",
         "dynamo-ctl client list --sort work",
+        "dynamo-ctl client list --sort siblings",
         "dynamo-ctl client list --by credential --sort errors -o wide",
         "dynamo-ctl client list --node node-1 --by address --sort connections",
     ];
@@ -89,9 +95,28 @@ impl Subcommand for ClientList {
             groups.iter().map(|(_, (stats, _))| stats.recent.work_us).fold(0, u64::saturating_add);
         let rows =
             groups.into_iter().map(|(who, (stats, codes))| ClientRow::new(who, stats, codes, all_work_us));
-        app.output.list("clients", Head { silent: reports.silent() }, rows.collect())?;
+        let rows: Vec<_> = rows.collect();
+        let footer = blind_writers(&rows);
+        let head = Head { silent: reports.silent() };
+        let document = Document { kind: "clients", head, lines: Vec::new(), items: rows };
+        app.output.document_with_footer(
+            &document,
+            if matches!(self.sort, Order::Siblings) { &footer } else { &[] },
+        )?;
         reports.exit()
     }
+}
+
+/// Names the clients that made the most siblings by writing without a context.
+fn blind_writers(rows: &[ClientRow]) -> Vec<String> {
+    let mut blind: Vec<_> = rows.iter().filter(|row| row.blind_sibling_writes > 0).collect();
+    blind.sort_by_key(|row| Reverse(row.blind_sibling_writes));
+    let line = |row: &&ClientRow| {
+        let Who { client, address, protocol } = &row.who;
+        let name: Vec<_> = [client.as_deref(), address.as_deref(), *protocol].into_iter().flatten().collect();
+        format!("{}: {} without a context", name.join(" "), count(row.blind_sibling_writes, "sibling"))
+    };
+    blind.iter().take(5).map(line).collect()
 }
 
 impl ClientList {
@@ -112,6 +137,7 @@ impl ClientList {
             Order::Bytes => stats.per_kilosecond.bytes_in.saturating_add(stats.per_kilosecond.bytes_out),
             Order::Latency => stats.latency.quantile_us(990_000).map_or(0, u64::from),
             Order::Work => stats.recent.work_us,
+            Order::Siblings => stats.total.sibling_writes,
         }
     }
 }
@@ -137,6 +163,8 @@ struct ClientRow {
     last_seen: Option<String>,
     recent_work_us: Option<u64>,
     work_share: Option<f64>,
+    sibling_writes: u64,
+    blind_sibling_writes: u64,
 }
 
 impl ClientRow {
@@ -162,13 +190,15 @@ impl ClientRow {
             last_seen: (stats.last_ms > 0).then(|| format_timestamp(stats.last_ms)),
             recent_work_us,
             work_share: recent_work_us.map(|us| us as f64 / all_work_us.max(1) as f64),
+            sibling_writes: stats.total.sibling_writes,
+            blind_sibling_writes: stats.total.blind_sibling_writes,
         }
     }
 }
 
 impl Item for ClientRow {
     const KIND: &str = "client";
-    const OPTIONAL: &[&str] = &["TOP ERROR", "PROTOCOL", "OUT/S", "IN/S"];
+    const OPTIONAL: &[&str] = &["TOP ERROR", "PROTOCOL", "OUT/S", "IN/S", "P99"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("CLIENT", |row| or_dash(row.who.client.as_ref())),
         Column::new("ADDRESS", |row| or_dash(row.who.address.as_ref())),
@@ -181,6 +211,8 @@ impl Item for ClientRow {
         Column::wide("P50", |row| or_dash(row.p50_us.map(micros_short))),
         Column::new("P99", |row| or_dash(row.p99_us.map(micros_short))),
         Column::new("ERR/MIN", |row| cell(row.recent_errors).bad_if(row.recent_errors > 0)),
+        Column::new("SIBLINGS", |row| cell(row.sibling_writes).warning_if(row.blind_sibling_writes > 0)),
+        Column::wide("NO CONTEXT", |row| cell(row.blind_sibling_writes)),
         Column::new("TOP ERROR", |row| or_dash(row.top_error.as_ref())),
         Column::wide("BUCKET", |row| or_dash(row.bucket.as_ref())),
         Column::wide("REQUESTS", |row| cell(row.requests)),
