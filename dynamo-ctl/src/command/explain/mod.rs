@@ -1,5 +1,6 @@
 //! `explain`: what an error code or an exit code means, what it did to the state, and what to try.
 
+mod causes;
 mod entry;
 mod exits;
 mod findings;
@@ -11,10 +12,10 @@ mod types;
 use crate::command::explain::entry::{Entry, Explanation};
 use crate::prelude::*;
 
-/// Explain an error code, finding code or exit status.
+/// Explain an error code, finding, cause of conflicts or exit status.
 ///
-/// CODE is the `code` field of a JSON error, a finding code from `doctor`, or a numeric exit status. For an
-/// exit status of dynamo-node, add the program name, as in dynamo-node-3. Without CODE, lists all codes.
+/// CODE is the `code` field of a JSON error, a finding code from `doctor`, a cause from `conflict list`, or a numeric
+/// exit status. For an exit status of dynamo-node, add the program name, as in dynamo-node-3. Without CODE, lists all codes.
 #[derive(Debug, Args)]
 pub(super) struct Explain {
     /// The code to explain.
@@ -29,6 +30,7 @@ impl Subcommand for Explain {
         "dynamo-ctl explain quorum-not-met",
         "dynamo-ctl explain 7",
         "dynamo-ctl explain hot-key",
+        "dynamo-ctl explain concurrent-clients",
         "dynamo-ctl explain dynamo-node-3",
         "dynamo-ctl explain",
         "dynamo-ctl explain -o name | grep plan",
@@ -40,7 +42,7 @@ impl Subcommand for Explain {
             app.output.list("codes", (), items)?;
             return Ok(Exit::Ok);
         };
-        let wanted = code.trim().trim_start_matches("exit-");
+        let wanted = causes::code_of(code.trim().trim_start_matches("exit-"));
         let Some(entry) = all().find(|entry| entry.code == wanted) else { return Err(unknown(code).into()) };
         let explained = Explanation::new(&entry);
         let lines = explained.lines();
@@ -49,9 +51,10 @@ impl Subcommand for Explain {
     }
 }
 
-/// All codes, in order: exit statuses, node errors, tool errors, and the findings of `doctor`.
+/// All codes, in order: exit statuses, node errors, tool errors, the causes of conflicts, and the findings of `doctor`.
 pub(crate) fn all() -> impl Iterator<Item = Entry> {
-    let fixed = [exits::ENTRIES, nodes::ENTRIES, tool::ENTRIES, types::ENTRIES, pipes::ENTRIES];
+    let fixed =
+        [exits::ENTRIES, nodes::ENTRIES, tool::ENTRIES, types::ENTRIES, pipes::ENTRIES, causes::ENTRIES];
     fixed.into_iter().flatten().copied().chain(findings::entries())
 }
 
@@ -131,6 +134,16 @@ mod tests {
             for text in [entry.what, entry.state, entry.what_to_try] {
                 assert!(text.ends_with('.') || text.ends_with('?'), "{}: {text}", entry.code);
             }
+        }
+    }
+
+    #[test]
+    fn every_cause_is_explained_under_its_code_and_its_words() {
+        use shared::wire::conflict::Cause::{ConcurrentClients, NoContext, Split, TruncatedClock};
+        for cause in [ConcurrentClients, NoContext, Split, TruncatedClock] {
+            let code = causes::code_of(crate::form::conflict::describe_cause(cause));
+            assert_eq!(code, variant_name(&cause));
+            assert!(all().any(|entry| entry.code == code), "{code}");
         }
     }
 

@@ -184,12 +184,6 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Check the bucket. `dynamo-ctl keys --prefix` lists keys.",
     ),
     entry(
-        "no-context",
-        "The write returned no context to save, because the key has siblings that it did not replace.",
-        "The value was written as another sibling. The context file holds no context.",
-        "`dynamo-ctl get KEY --all --context-out FILE` shows all siblings and saves a context that covers them.",
-    ),
-    entry(
         "deleted",
         "The requested sibling is a tombstone.",
         UNCHANGED,
@@ -342,7 +336,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "command-failed",
-        "The merge command failed.",
+        "The merge command failed, or any part of it did, such as one stage of a pipeline.",
         NOTHING_WRITTEN,
         "See its standard error, printed before this error.",
     ),
@@ -367,9 +361,9 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("no-json", "A sibling is not JSON.", UNCHANGED, "Compare with --as text or --as hex."),
     entry(
         "no-union",
-        "The siblings cannot be merged as a union: they are not all JSON arrays or objects, or their fields conflict.",
+        "The siblings cannot be merged as a union: they are not all JSON arrays or objects, or their fields or items conflict.",
         NOTHING_WRITTEN,
-        "Use --prefer newest for conflicting fields, or --with to run your own merge command.",
+        "Use --prefer newest for conflicting fields and items, or --with to run your own merge command.",
     ),
     entry(
         "siblings-changed",
