@@ -4,8 +4,10 @@ mod columns;
 mod diff;
 mod excerpt;
 mod graph;
+mod gzip;
 mod json;
 mod list;
+mod prose;
 mod read;
 mod resolve;
 #[cfg(test)]

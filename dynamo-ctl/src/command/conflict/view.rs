@@ -166,7 +166,8 @@ fn escaped(line: &str) -> String {
     }
 }
 
-fn wrapped(line: &str, width: usize) -> String {
+/// Breaks a line wherever it reaches the width.
+pub(super) fn wrapped(line: &str, width: usize) -> String {
     let (mut text, mut column) = (String::with_capacity(line.len()), 0);
     for character in line.chars() {
         let columns = character.width().unwrap_or(0);

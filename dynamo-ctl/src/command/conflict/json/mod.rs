@@ -2,6 +2,7 @@
 //!
 //! `serde_json::Value` would change all of these, and a stored value belongs to its application.
 
+pub(super) mod items;
 pub(super) mod number;
 #[cfg(test)]
 mod tests;

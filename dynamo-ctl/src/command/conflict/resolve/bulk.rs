@@ -7,14 +7,19 @@ use shared::key::Value;
 
 use super::from::Target;
 use super::one::{KeyOutcome, Proposal, Resolver};
+use super::progress::KeyProgress;
 use super::report::{Report, Resolution};
 use super::strategy::{CONCURRENCY, Strategy};
+use super::warning::{self, WarningCounts};
 use crate::command::audit::record_resolve;
 use crate::command::conflict::excerpt::excerpt;
+use crate::command::conflict::gzip;
 use crate::command::conflict::json::Json;
 use crate::consent::{announce, can_prompt_on_tty, confirm_on_tty};
+use crate::interrupt::Interrupt;
 use crate::output::terminal_columns;
 use crate::prelude::*;
+use crate::progress::Mode;
 use crate::text::aligned;
 
 /// With these limits, the prompt fits a terminal of 24 rows.
@@ -33,7 +38,8 @@ pub(super) async fn confirm(
     resolver: &Resolver,
     targets: &[Target],
     assume_yes: bool,
-) -> Result<Shown, Problem> {
+    mode: Mode,
+) -> Result<Shown, Stop> {
     let mut buckets = BTreeMap::<&Name, u64>::new();
     targets.iter().for_each(|target| *buckets.entry(&target.bucket).or_default() += 1);
     let counts: Vec<_> =
@@ -46,6 +52,8 @@ pub(super) async fn confirm(
         if resolver.strategy != Strategy::Edit {
             shown = show_first(&mut app.output, resolver, targets).await;
         }
+        let forecast = forecast(&mut app.output, resolver, targets, mode).await?;
+        app.output.eprint(&forecast);
         if resolver.save.is_none() {
             app.output.note("without --save FILE, this cannot be undone");
         }
@@ -77,10 +85,39 @@ async fn show_first(output: &mut Output, resolver: &Resolver, targets: &[Target]
     drop(reads);
     for (target, got) in conflicts {
         let proposal = resolver.propose(target, got).await;
-        output.eprint(&[vec![title(target)], describe(&proposal)].concat());
+        let kinds =
+            proposal.choice.as_ref().map(|choice| warning::kinds(&choice.warnings)).unwrap_or_default();
+        let heading = format!("{}  {}", title(target), warning::names(&kinds)).trim_end().to_owned();
+        output.eprint(&[vec![heading], describe(&proposal)].concat());
         shown.insert(target.clone(), proposal);
     }
     shown
+}
+
+/// Counts the warnings of all keys, because the first few may have none.
+async fn forecast(
+    output: &mut Output,
+    resolver: &Resolver,
+    targets: &[Target],
+    mode: Mode,
+) -> std::io::Result<Vec<String>> {
+    let mut progress = KeyProgress::begin("check", targets.len(), mode, output)?;
+    let mut all = stream::iter(targets).map(|target| resolver.foresee(target)).buffer_unordered(CONCURRENCY);
+    let mut counts = WarningCounts::default();
+    let mut failures = 0;
+    while let Some(warnings) = all.next().await {
+        match &warnings {
+            Some(warnings) => counts.add(&warning::kinds(warnings)),
+            None => failures += 1,
+        }
+        progress.advance(warnings.is_none(), output)?;
+    }
+    progress.end();
+    let mut lines = counts.lines(true);
+    lines.extend(
+        (failures > 0).then(|| format!("keys that are missing, or cannot be read or merged: {failures}")),
+    );
+    Ok(lines)
 }
 
 fn title(target: &Target) -> String {
@@ -114,35 +151,58 @@ fn describe(Proposal { got, choice }: &Proposal) -> Vec<String> {
 /// A value's size and text. JSON gets one notation, so that a result lines up with its siblings.
 fn summarise(value: &Value) -> (String, Vec<u8>) {
     let bytes = format_bytes(value.len() as u64);
-    let Ok(json) = Json::parse(value.as_bytes()) else { return (bytes, value.as_bytes().to_vec()) };
+    let text = gzip::whole_text(value.as_bytes()).unwrap_or_else(|| value.as_bytes().to_vec());
+    let Ok(json) = Json::parse(&text) else { return (bytes, text) };
     let size = if let Json::Array(items) = &json { count(items.len() as u64, "item") } else { bytes };
     (size, json.pretty().lines().map(str::trim_start).collect::<String>().into_bytes())
 }
 
 pub(super) async fn resolve(
-    output: &mut Output,
+    app: &mut App,
     resolver: &Resolver,
     targets: &[Target],
     mut shown: Shown,
     mut report: Report,
+    mode: Mode,
 ) -> Result<Exit, Stop> {
+    let interrupt = app.interrupt.clone();
+    interrupt.handle();
+    let mut progress = KeyProgress::begin("resolve", targets.len(), mode, &mut app.output)?;
     let mut resolutions = stream::iter(targets)
-        .map(|target| resolve_listed(resolver, target, shown.remove(target)))
+        .map(|target| resolve_listed(resolver, target, shown.remove(target), &interrupt))
         .buffered(resolver.strategy.concurrency());
     while let Some(resolution) = resolutions.next().await {
-        match report.take(output, resolution) {
+        let Some(resolution) = resolution else {
+            report.skip();
+            continue;
+        };
+        progress.advance(resolution.has_failed(), &mut app.output)?;
+        match report.take(&mut app.output, resolution) {
             // A closed pipe exits 0, so it must not leave the work half done.
             Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe && !resolver.dry_run => {}
             printed => printed?,
         }
     }
-    report.end(output)
+    progress.end();
+    app.if_interrupted = None;
+    report.end(&mut app.output)
 }
 
-/// A missing key fails, because the list may have been misread.
-async fn resolve_listed(resolver: &Resolver, target: &Target, shown: Option<Proposal>) -> Resolution {
-    let result = resolver.resolve(target, shown).await;
+/// `None` if Ctrl-C came before the write. A write that has begun is awaited, so that the summary is exact.
+async fn resolve_listed(
+    resolver: &Resolver,
+    target: &Target,
+    shown: Option<Proposal>,
+    interrupt: &Interrupt,
+) -> Option<Resolution> {
+    let plan = tokio::select! {
+        biased;
+        () = interrupt.signalled() => return None,
+        plan = resolver.plan(target, shown) => plan,
+    };
+    let result = async { resolver.apply(target, plan?).await }.await;
+    // A missing key fails, because the list may have been misread.
     let is_missing = matches!(result, Ok(KeyOutcome::NoConflict { siblings: 0 }));
     let resolution = Resolution::new(target, result);
-    if is_missing { resolution.key_not_found(target) } else { resolution }
+    Some(if is_missing { resolution.key_not_found(target) } else { resolution })
 }

@@ -4,13 +4,17 @@ mod bulk;
 mod draft;
 mod from;
 mod one;
+mod progress;
 mod report;
 mod save;
-mod strategy;
-mod union;
+mod shell;
+pub(super) mod strategy;
+pub(super) mod union;
+pub(super) mod warning;
 mod with;
 
 use clap::ArgGroup;
+use clap::builder::NonEmptyStringValueParser;
 use dynamo_client::{GetOptions, PutOptions};
 
 use self::from::{ListFormat, Target};
@@ -18,10 +22,13 @@ use self::one::Resolver;
 use self::report::{Report, Resolution};
 use self::save::SaveFile;
 use self::strategy::{Prefer, Strategy};
+use self::union::Union;
 use crate::command::key_list::{self, Reading};
 use crate::command::place::{Place, WriteArgs};
 use crate::consent::announce_key;
+use crate::output::Format;
 use crate::prelude::*;
+use crate::progress::Mode;
 use crate::units::duration_or_none;
 
 /// Replace the siblings of a key with one value.
@@ -32,18 +39,29 @@ use crate::units::duration_or_none;
 /// `--keep` takes the label that `conflict show` prints under KEEP. If the siblings have changed since, the
 /// label is invalid: nothing is written, and the exit status is 5.
 ///
-/// `--with` runs a shell command. It gets one JSON line for each sibling on standard input, with `sibling`,
-/// `value` (null for a tombstone), `json` (the value, if it is JSON), `written_ms`, `dot` and more. Its
-/// standard output becomes the value, byte for byte. If it fails or prints nothing, nothing is changed. The same
-/// holds if it rounds a number, as jq 1.6 does with 64-bit ids.
-///
-/// Test `value` or `deleted` to recognise a tombstone, because `json` is also null for text, binary data, and JSON with a byte
-/// order mark, duplicate fields or unpaired surrogates. In the example, `sort` fails unless a value is an array.
-///
-/// `--union` merges JSON. An array gets each element as many times as the sibling that has it most often. An
-/// object gets the members of all siblings, merged recursively. Tombstones are ignored, so the deleted data
-/// comes back. Different scalars at the same path are an error, unless `--prefer newest` is given.
+/// `--union` merges JSON. An array gets each item as many times as the sibling that has it most often. An
+/// object gets the members of all siblings, merged recursively. What one client removed comes back, and so does a
+/// deleted key. Different scalars at the same path are an error, unless `--prefer newest` is given.
 /// Numbers, strings and the order of fields stay as they were written; only whitespace is removed.
+///
+/// With `--by sku`, array items with the same `sku` are versions of one item. Different versions are an error, unless
+/// `--prefer newest` keeps the whole item of the newest sibling. That can undo a quantity that an older sibling changed,
+/// so a note names each discarded version. Without `--by`, both versions are kept, with a warning.
+///
+/// `--with` runs a shell command. It gets one JSON line for each sibling on standard input, with these fields and more:
+///
+/// `{"sibling":1, "value":{"utf8":"[7]"}, "json":[7], "deleted":false, "written_ms":1798920193000, "expires_ms":null}`
+///
+/// `value` is `{"utf8":"..."}` for text, `{"base64":"..."}` for other bytes, and null for a tombstone. `json` is the parsed
+/// value. It is null for a tombstone too, but also for text, binary data, and JSON with a byte order mark, duplicate fields or
+/// unpaired surrogates.
+///
+/// The command's standard output becomes the value, byte for byte. Nothing is changed if it prints nothing, or rounds a
+/// number, as jq 1.6 does with 64-bit ids. The same holds if any part of it fails, also within a pipeline, a loop or `$(...)`.
+/// SIGPIPE, as before `head`, is no failure. A script that it calls must check its own pipelines.
+///
+/// The jq example merges arrays and sorts them, and fails on other values. It keeps repeated items. Like `--union`, it
+/// brings back removed items. It keeps both versions of an item whose quantity changed, without a warning.
 ///
 /// `--from` resolves many keys and reports a line for each. If some cannot be resolved or do not exist, the
 /// exit status is 3. The list may be UTF-8 or UTF-16, with Unix or Windows line endings. Use `-0` or
@@ -52,6 +70,10 @@ use crate::units::duration_or_none;
 ///
 /// Its prompt shows the first results beside their siblings. Those results are then written, so the merge command
 /// runs once for each key. A key that changed during the prompt is left alone. The audit log records the resolve.
+///
+/// It ends with a summary, also after Ctrl-C. That counts the deletions that a value overrode, and the keys whose expiry now
+/// differs from that of a sibling by over a second. The prompt and `--dry-run` give the same counts beforehand.
+/// With `-o jsonl`, `csv` or `name`, the summary goes to standard error.
 ///
 /// With `--save`, a key is replaced only after its siblings are on disk. `dynamo-ctl import FILE` brings them back,
 /// also after an interruption, and keeps later writes. If the file exists, the exit status is 9.
@@ -89,7 +111,16 @@ pub(super) struct ConflictResolve {
     /// Merge the siblings in $VISUAL or $EDITOR.
     #[arg(long)]
     edit: bool,
-    /// How --union resolves conflicting scalars [default: fail].
+    /// With --union: array items that agree in these fields are versions of one item.
+    #[arg(
+        long,
+        value_name = "FIELD,...",
+        value_delimiter = ',',
+        value_parser = NonEmptyStringValueParser::new(),
+        conflicts_with_all = ["keep", "newest", "delete", "with", "edit"]
+    )]
+    by: Vec<String>,
+    /// Which version of a scalar or an item --union keeps [default: fail].
     #[arg(long, value_name = "WHICH", conflicts_with_all = ["keep", "newest", "delete", "with", "edit"])]
     prefer: Option<Prefer>,
     #[command(flatten)]
@@ -111,6 +142,9 @@ pub(super) struct ConflictResolve {
     /// Show the result without writing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
+    /// With --from: progress display on standard error; `auto` shows progress only on a terminal.
+    #[arg(long, value_name = "HOW", default_value = "auto")]
+    progress: Mode,
     /// With --from: do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
@@ -122,7 +156,8 @@ impl Subcommand for ConflictResolve {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
-        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.value).json|sort)|add|unique'\"",
+        "dynamo-ctl conflict resolve cart:42 --union --by sku --prefer newest",
+        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.value).json|group_by(.))|add|group_by(.[0])|map(max[])'\"",
         "dynamo-ctl conflict resolve cart:42 --edit",
         "dynamo-ctl conflict list -A --prefix cart: -o jsonl > keys.jsonl",
         "dynamo-ctl conflict resolve --from keys.jsonl --union --save undo.jsonl --yes",
@@ -176,7 +211,7 @@ impl ConflictResolve {
         } else if self.newest {
             Strategy::Newest
         } else if self.union {
-            Strategy::Union(self.prefer)
+            Strategy::Union(Union { by: self.by.clone(), prefer: self.prefer })
         } else if self.edit {
             Strategy::Edit
         } else {
@@ -191,7 +226,8 @@ impl ConflictResolve {
         if !self.dry_run {
             announce_key(output, &client.map().name, strategy.describe(), &target.bucket, &target.key);
         }
-        report::print_one(output, &target, strategy, resolver.resolve(&target, None).await?)
+        let plan = resolver.plan(&target, None).await?;
+        report::print_one(output, &target, strategy, resolver.apply(&target, plan).await?)
     }
 
     async fn resolve_many(
@@ -207,13 +243,18 @@ impl ConflictResolve {
             app.output.note("no keys to resolve");
             return Ok(Exit::Ok);
         }
+        let mode = self.progress.quiet_unless_terminal();
         let mut shown = bulk::Shown::new();
         if !self.dry_run {
-            shown = bulk::confirm(app, resolver, &targets, self.yes).await?;
+            shown = bulk::confirm(app, resolver, &targets, self.yes, mode).await?;
             let undo = resolver.save.as_ref().map(|file| format!("; {}", file.undo_hint()));
             app.if_interrupted =
                 Some(format!("some keys may have been resolved{}", undo.unwrap_or_default()));
         }
-        bulk::resolve(&mut app.output, resolver, &targets, shown, Report::new(self.place.key_encoding)).await
+        // A bar would draw over an editor, or between streamed lines.
+        let is_screen_used = self.edit || (app.output.is_terminal && app.output.format() == Format::Jsonl);
+        let mode = if is_screen_used && mode == Mode::Auto { Mode::None } else { mode };
+        let report = Report::new(self.place.key_encoding, self.dry_run);
+        bulk::resolve(app, resolver, &targets, shown, report, mode).await
     }
 }

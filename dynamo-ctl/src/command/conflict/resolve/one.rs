@@ -6,7 +6,8 @@ use shared::wire::client::{Got, Written};
 
 use super::from::Target;
 use super::save::SaveFile;
-use super::strategy::{Choice, Strategy};
+use super::strategy::{Choice, Strategy, latest_expiry};
+use super::warning::{self, Warning};
 use crate::command::place::known;
 use crate::command::put::time_to_live;
 use crate::dump::line::{self, RecordOut};
@@ -35,8 +36,7 @@ pub(super) struct Merged {
     pub(super) siblings: usize,
     /// `None` for a tombstone.
     pub(super) value: Option<Value>,
-    /// Warnings for the user.
-    pub(super) notes: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 /// A key's siblings, and what the strategy made of them.
@@ -44,6 +44,13 @@ pub(super) struct Merged {
 pub(super) struct Proposal {
     pub(super) got: Got,
     pub(super) choice: Result<Choice, Problem>,
+}
+
+/// What to do with a key.
+pub(super) enum Plan {
+    /// It has this many siblings, which is fewer than two.
+    Skip(usize),
+    Replace(Got, Choice),
 }
 
 /// Resolves keys with one set of options.
@@ -63,20 +70,41 @@ impl Resolver {
     }
 
     pub(super) async fn propose(&self, target: &Target, got: Got) -> Proposal {
-        Proposal { choice: self.strategy.choose(target, &got, &self.client.map()).await, got }
+        let mut choice = self.strategy.choose(target, &got, &self.client.map()).await;
+        if let Ok(choice) = &mut choice
+            && choice.value.is_some()
+        {
+            choice.warnings.extend(self.warnings_for_value(&got, choice.expires_ms));
+        }
+        Proposal { got, choice }
     }
 
-    /// Merges a key's siblings into one value, and writes it unless this is a dry run. A result that was `shown` at
-    /// the prompt is not computed again.
-    pub(super) async fn resolve(
-        &self,
-        target: &Target,
-        shown: Option<Proposal>,
-    ) -> Result<KeyOutcome, Problem> {
+    /// The warnings that a key would get, without running an editor or a merge command. `None` if it would fail.
+    pub(super) async fn foresee(&self, target: &Target) -> Option<Vec<Warning>> {
+        let got = self.read(target).await.ok()?;
+        match got.siblings.len() {
+            0 => None,
+            1 => Some(Vec::new()),
+            _ if self.strategy.is_external() => {
+                Some(self.warnings_for_value(&got, latest_expiry(&got.siblings)))
+            }
+            _ => Some(self.propose(target, got).await.choice.ok()?.warnings),
+        }
+    }
+
+    /// `--ttl` overrides the expiry that the strategy chose.
+    fn warnings_for_value(&self, got: &Got, chosen_ms: Option<u64>) -> Vec<Warning> {
+        let expires_ms = self.put.time_to_live.map_or(chosen_ms, |ttl| expiry(ttl, now_ms()));
+        warning::of_value(&got.siblings, expires_ms)
+    }
+
+    /// Reads a key and merges its siblings. A result that was `shown` at the prompt is not computed again.
+    /// It writes nothing, so it may be cancelled.
+    pub(super) async fn plan(&self, target: &Target, shown: Option<Proposal>) -> Result<Plan, Problem> {
         let got = self.read(target).await?;
         let siblings = got.siblings.len();
         if siblings < 2 {
-            return Ok(KeyOutcome::NoConflict { siblings });
+            return Ok(Plan::Skip(siblings));
         }
         let Proposal { got, choice } = match shown {
             None => self.propose(target, got).await,
@@ -86,15 +114,25 @@ impl Resolver {
                 Proposal { got, choice: Err(Problem::new(Exit::Conflict, "siblings-changed", error)) }
             }
         };
-        let Choice { value, expires_ms, notes, draft } = choice.map_err(|problem| Problem {
+        let choice = choice.map_err(|problem| Problem {
             error: format!("cannot resolve `{}`: {}", preview(target.key.as_bytes(), 80), problem.error),
             ..problem
         })?;
+        Ok(Plan::Replace(got, choice))
+    }
+
+    /// Writes the result, unless this is a dry run.
+    pub(super) async fn apply(&self, target: &Target, plan: Plan) -> Result<KeyOutcome, Problem> {
+        let (got, Choice { value, expires_ms, warnings, draft }) = match plan {
+            Plan::Skip(siblings) => return Ok(KeyOutcome::NoConflict { siblings }),
+            Plan::Replace(got, choice) => (got, choice),
+        };
+        let siblings = got.siblings.len();
         if self.dry_run {
-            return Ok(KeyOutcome::DryRun(Merged { siblings, value, notes }));
+            return Ok(KeyOutcome::DryRun(Merged { siblings, value, warnings }));
         }
         match (self.write(target, &got, value.clone(), expires_ms).await, draft) {
-            (Ok(written), _) => Ok(KeyOutcome::Resolved(Merged { siblings, value, notes }, written)),
+            (Ok(written), _) => Ok(KeyOutcome::Resolved(Merged { siblings, value, warnings }, written)),
             (Err(problem), Some(draft)) => Err(draft.keep(problem)),
             (Err(problem), None) => Err(problem),
         }
@@ -138,11 +176,16 @@ impl Resolver {
         // A write is stamped above all that it replaces.
         let written_ms =
             got.siblings.iter().map(|sibling| sibling.wall_ms.saturating_add(1)).fold(now_ms, u64::max);
-        let expires_ms = ttl.filter(|ttl| !ttl.is_zero()).map(|ttl| now_ms.saturating_add(in_ms(ttl)));
-        let siblings = got.siblings.iter().map(|sibling| SiblingOut::new(sibling, &map)).collect();
+        let expires_ms = ttl.and_then(|ttl| expiry(ttl, now_ms));
+        let siblings = got.siblings.iter().map(|sibling| SiblingOut::saved(sibling, &map)).collect();
         let record = RecordOut { bucket: target.bucket.clone(), key: target.key.as_bytes().into(), siblings };
         file.append(&line::replaced_record(&record, &SiblingOut::planned(value, expires_ms, written_ms)))
             .await?;
         Ok(Origin::new(written_ms, known(&map, &target.bucket)?.1.conflict_policy))
     }
+}
+
+/// A TTL of zero never expires.
+fn expiry(ttl: Duration, now_ms: u64) -> Option<u64> {
+    (!ttl.is_zero()).then(|| now_ms.saturating_add(in_ms(ttl)))
 }

@@ -5,6 +5,8 @@ use shared::key::Value;
 use super::from::Target;
 use super::one::{KeyOutcome, Merged};
 use super::strategy::Strategy;
+use super::warning::{self, WarningCounts, WarningKind};
+use crate::command::conflict::gzip;
 use crate::command::conflict::view::{Rendered, ValueFormat};
 use crate::output::Format;
 use crate::prelude::*;
@@ -60,6 +62,8 @@ pub(crate) struct Resolution {
     notes: Vec<String>,
     error_code: Option<&'static str>,
     error: Option<String>,
+    /// The kinds of the `notes`.
+    warnings: Vec<WarningKind>,
     #[serde(skip)]
     problem: Option<Problem>,
     #[serde(skip)]
@@ -79,6 +83,7 @@ impl Resolution {
             notes: Vec::new(),
             error_code: None,
             error: None,
+            warnings: Vec::new(),
             problem: None,
             written: target.key.as_bytes().to_vec(),
         };
@@ -123,7 +128,21 @@ impl Resolution {
         self.siblings = Some(merged.siblings);
         self.deleted = merged.value.is_none();
         self.value = merged.value.as_ref().map(|value| value.as_bytes().into());
-        self.notes = merged.notes;
+        self.warnings = warning::kinds(&merged.warnings);
+        self.notes = merged.warnings.into_iter().map(|warning| warning.text).collect();
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.problem.is_some()
+    }
+
+    /// What most needs attention: the error, the warnings, or else the value.
+    fn result_cell(&self) -> Cell {
+        match &self.error {
+            Some(error) => cell(error),
+            None if self.warnings.is_empty() => self.value_cell(),
+            None => cell(warning::names(&self.warnings)).warning(),
+        }
     }
 
     fn fail(&mut self, outcome: Outcome, problem: Problem) {
@@ -153,15 +172,17 @@ fn survived(key: &Key, siblings: u32) -> Problem {
 
 impl Item for Resolution {
     const KIND: &str = "resolution";
+    const OPTIONAL: &[&str] = &["REMAINING", "SIBLINGS"];
     const COLUMNS: &[Column<Self>] = &[
         Column::wide("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(preview(&row.written, 60))),
         Column::new("OUTCOME", |row| row.outcome.cell()),
         Column::new("SIBLINGS", |row| or_unknown(row.siblings)),
         Column::<Self>::new("REMAINING", |row| or_unknown(row.siblings_left)).formerly("LEFT"),
-        Column::narrow("VALUE", |row| row.error.as_ref().map_or_else(|| row.value_cell(), cell)),
+        Column::<Self>::narrow("RESULT", Self::result_cell),
         Column::wide("VALUE", Self::value_cell),
         Column::wide("ERROR", |row| or_dash(row.error.as_ref())),
+        Column::wide("NOTES", |row| cell(row.notes.join("; ")).dash_if(row.notes.is_empty())),
     ];
 
     fn name(&self) -> String {
@@ -182,9 +203,9 @@ pub(super) fn print_one(
             output.note(&format!("key `{name}` not found in bucket {}; nothing to do", target.bucket));
         }
         KeyOutcome::NoConflict { .. } => output.note(&format!("`{name}` has no conflict; nothing to do")),
-        KeyOutcome::DryRun(merged) => merged.notes.iter().for_each(|note| output.note(note)),
+        KeyOutcome::DryRun(merged) => merged.warnings.iter().for_each(|warning| output.note(&warning.text)),
         KeyOutcome::Resolved(merged, _) => {
-            merged.notes.iter().for_each(|note| output.note(note));
+            merged.warnings.iter().for_each(|warning| output.note(&warning.text));
             let siblings = count(merged.siblings as u64, "sibling");
             let value = describe_value(merged.value.as_ref());
             output.note(&format!("`{name}`: replaced {siblings} with {value}"));
@@ -211,7 +232,9 @@ fn dry_run_lines(name: &str, strategy: &Strategy, merged: &Merged) -> Vec<String
     let (action, value) = (strategy.describe(), describe_value(merged.value.as_ref()));
     let mut lines = vec![format!("would {action} `{name}`: {value} in place of {siblings}")];
     if let Some(value) = &merged.value {
-        let bytes = Some(value.as_bytes());
+        let text = gzip::whole_text(value.as_bytes());
+        lines.extend(text.is_some().then(|| "  (inside gzip)".to_owned()));
+        let bytes = Some(text.as_deref().unwrap_or(value.as_bytes()));
         let shown = Rendered::new(bytes, ValueFormat::Auto.kind(bytes), WIDTH).show(&[], LINES_MAX);
         lines.extend(shown.into_iter().map(|line| format!("  {line}")));
     }
@@ -223,28 +246,29 @@ pub(super) struct Report {
     encoding: KeyEncoding,
     /// Buffered rows, for formats that are not streamed.
     items: Vec<Resolution>,
-    done: u64,
-    failed: u64,
+    summary: Summary,
     /// The first failure, and whether all other failures had the same exit status.
     first: Option<(Problem, bool)>,
 }
 
 impl Report {
     /// An empty report that prints keys in `encoding`.
-    pub(super) fn new(encoding: KeyEncoding) -> Self {
-        Self { encoding, items: Vec::new(), done: 0, failed: 0, first: None }
+    pub(super) fn new(encoding: KeyEncoding, dry_run: bool) -> Self {
+        Self { encoding, items: Vec::new(), summary: Summary { dry_run, ..Summary::default() }, first: None }
+    }
+
+    /// Records a key that an interruption left unchanged.
+    pub(super) fn skip(&mut self) {
+        self.summary.not_attempted += 1;
     }
 
     /// Records the result for one key.
     pub(super) fn take(&mut self, output: &mut Output, mut next: Resolution) -> std::io::Result<()> {
         next.written = self.encoding.encode(&next.written);
-        match &next.problem {
-            None => self.done += 1,
-            Some(problem) => {
-                self.failed += 1;
-                let (first, is_same) = self.first.get_or_insert_with(|| (problem.clone(), true));
-                *is_same &= first.exit == problem.exit;
-            }
+        self.summary.add(&next);
+        if let Some(problem) = &next.problem {
+            let (first, is_same) = self.first.get_or_insert_with(|| (problem.clone(), true));
+            *is_same &= first.exit == problem.exit;
         }
         match output.format() {
             Format::Jsonl => {
@@ -261,25 +285,81 @@ impl Report {
 
     /// Prints the summary, and returns the overall result.
     pub(super) fn end(self, output: &mut Output) -> Result<Exit, Stop> {
-        let failed = self.failed;
-        let all = self.done + failed;
-        if output.format() != Format::Jsonl {
-            let head = Summary { keys: all, failed };
-            let lines = vec![format!("{}, {failed} not resolved", count(all, "key"))];
-            output.document(&Document { kind: "resolutions", head, lines, items: self.items })?;
+        let Summary { keys: all, failed, not_attempted, .. } = self.summary;
+        let printed = print_all(output, self.summary, self.items);
+        if not_attempted > 0 {
+            // Ctrl-C also ends the reader of a pipe, and a closed pipe would exit 0.
+            return Ok(Exit::Interrupted);
         }
+        printed?;
+        let done = all - failed;
         let Some((first, is_same)) = self.first else { return Ok(Exit::Ok) };
         // If every key failed with the same exit status, use that instead of partial success.
-        let exit = if self.done == 0 && is_same { first.exit } else { Exit::Partly };
+        let exit = if done == 0 && is_same { first.exit } else { Exit::Partly };
         let error = format!("{failed} of {} not resolved", count(all, "key"));
-        let outcome = if self.done > 0 { StateAfter::Changed } else { first.outcome };
+        let outcome = if done > 0 { StateAfter::Changed } else { first.outcome };
         let problem = Problem { outcome, ..Problem::new(exit, "not-resolved", error).because(first.error) };
         Err(problem.with_hint("see the report for the reasons, then retry the remaining keys").into())
     }
 }
 
-#[derive(Debug, Serialize)]
+/// The summary comes last. It goes to standard error if standard output has no place for it, or is closed.
+fn print_all(output: &mut Output, summary: Summary, items: Vec<Resolution>) -> std::io::Result<()> {
+    let format = output.format();
+    if format == Format::Jsonl {
+        return output.eprint_json("resolutions", &summary);
+    }
+    let document = Document { kind: "resolutions", head: summary, lines: Vec::new(), items };
+    let printed = output.document_with_footer(&document, &summary.lines());
+    if printed.is_err() || matches!(format, Format::Csv | Format::Name) {
+        output.eprint(&summary.lines());
+    }
+    printed
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize)]
 struct Summary {
+    /// The keys that were attempted.
     keys: u64,
     failed: u64,
+    /// In a dry run, the keys that would be resolved.
+    resolved: u64,
+    /// Those of `resolved` whose result is a tombstone.
+    deleted: u64,
+    /// The keys that an interruption left unchanged.
+    not_attempted: u64,
+    dry_run: bool,
+    #[serde(flatten)]
+    warnings: WarningCounts,
+}
+
+impl Summary {
+    fn add(&mut self, resolution: &Resolution) {
+        self.keys += 1;
+        self.warnings.add(&resolution.warnings);
+        match resolution.outcome {
+            Outcome::Resolved | Outcome::WouldResolve => {
+                self.resolved += 1;
+                self.deleted += u64::from(resolution.deleted);
+            }
+            Outcome::SiblingSurvived | Outcome::Failed => self.failed += 1,
+            Outcome::NothingToDo => {}
+        }
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let resolved = if self.dry_run { "would be resolved" } else { "resolved" };
+        let deleted =
+            if self.deleted > 0 { format!(" ({} by deletion)", self.deleted) } else { String::new() };
+        let mut parts = vec![format!("{} {resolved}{deleted}", self.resolved)];
+        let unchanged = self.keys - self.resolved - self.failed;
+        parts.extend((unchanged > 0).then(|| format!("{unchanged} without a conflict")));
+        parts.push(format!("{} not resolved", self.failed));
+        let mut lines = vec![format!("{}: {}", count(self.keys, "key"), parts.join(", "))];
+        lines.extend(self.warnings.lines(self.dry_run));
+        if self.not_attempted > 0 {
+            lines.push(format!("interrupted, with {} left unchanged", count(self.not_attempted, "more key")));
+        }
+        lines
+    }
 }

@@ -6,15 +6,17 @@ use shared::wire::client::{Got, Sibling};
 
 use super::draft::{self, Draft};
 use super::from::Target;
-use super::{union, with};
+use super::union::{Union, United};
+use super::warning::Warning;
+use super::with;
 use crate::command::put::later;
 use crate::form::sibling::names;
 use crate::prelude::*;
 
-/// How a union resolves conflicting scalars.
+/// How a union decides between versions that it cannot merge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(in crate::command::conflict) enum Prefer {
-    /// Use the value from the newest sibling.
+    /// Use the version from the newest sibling.
     Newest,
 }
 
@@ -25,7 +27,7 @@ pub(super) enum Strategy {
     /// Keep the sibling with the latest timestamp.
     Newest,
     /// Merge the siblings as JSON.
-    Union(Option<Prefer>),
+    Union(Union),
     /// Replace the siblings with a tombstone.
     Delete,
     /// Use the output of this shell command.
@@ -41,8 +43,7 @@ pub(super) struct Choice {
     pub(super) value: Option<Value>,
     /// The latest expiry of the siblings that were used. `None` means never.
     pub(super) expires_ms: Option<u64>,
-    /// Warnings for the user.
-    pub(super) notes: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
     /// The edited file, held until the write succeeds.
     pub(super) draft: Option<Draft>,
 }
@@ -72,9 +73,14 @@ impl Strategy {
         }
     }
 
+    /// Whether a program makes the value.
+    pub(super) fn is_external(&self) -> bool {
+        matches!(self, Self::With(_) | Self::Edit)
+    }
+
     /// How many keys to resolve concurrently. Editors and merge commands run one at a time.
     pub(super) fn concurrency(&self) -> usize {
-        if matches!(self, Self::With(_) | Self::Edit) { 1 } else { CONCURRENCY }
+        if self.is_external() { 1 } else { CONCURRENCY }
     }
 
     /// Computes the value that replaces the siblings.
@@ -87,7 +93,10 @@ impl Strategy {
         match self {
             Self::Keep(name) => Ok(kept(find_by_label(got, name)?)),
             Self::Newest => Ok(newest(&got.siblings).map_or_else(Choice::default, kept)),
-            Self::Union(prefer) => union::union(&got.siblings, *prefer),
+            Self::Union(union) => {
+                let United { value, warnings, .. } = union.merge(&got.siblings)?;
+                Ok(Choice { value, expires_ms: latest_expiry(&got.siblings), warnings, draft: None })
+            }
             Self::Delete => Ok(Choice::default()),
             Self::With(command) => {
                 let value = with::run(command, target, got, map).await?;
@@ -124,7 +133,7 @@ pub(super) fn latest_expiry(siblings: &[Sibling]) -> Option<u64> {
 }
 
 /// Sort key for siblings: wall-clock time, with the dot as a tie-breaker.
-pub(super) fn age(sibling: &Sibling) -> (u64, u64, u64) {
+pub(in crate::command::conflict) fn age(sibling: &Sibling) -> (u64, u64, u64) {
     (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter)
 }
 

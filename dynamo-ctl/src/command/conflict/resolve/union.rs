@@ -3,14 +3,17 @@
 //! As in the paper's shopping cart (Dynamo §4.4), an added item is never lost, but a removed one can
 //! reappear.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_client::shell::quoted;
 use shared::key::Value;
 use shared::wire::client::Sibling;
 
-use super::strategy::{Choice, Prefer, age, latest_expiry};
+use super::strategy::{Prefer, age};
+use super::warning::{Warning, WarningKind};
 use crate::command::conflict::excerpt::excerpt;
-use crate::command::conflict::json::{BYTE_ORDER_MARK, Field, Json, duplicate};
+use crate::command::conflict::json::items::identifying_field;
+use crate::command::conflict::json::{BYTE_ORDER_MARK, Field, Json, duplicate, number};
 use crate::exit::Exit;
 use crate::problem::Problem;
 use crate::text::preview;
@@ -19,28 +22,67 @@ use crate::text::preview;
 const OTHER_STRATEGIES_HINT: &str =
     "inspect the siblings with `dynamo-ctl conflict show`, then use --keep, --newest, --with or --edit";
 
-/// Merges the siblings, oldest first. Tombstones are ignored; if all are tombstones, so is the result.
-pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choice, Problem> {
-    let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
-    numbered.sort_by_key(|(_, sibling)| age(sibling));
-    let mut merged: Option<(usize, Json<'_>)> = None;
-    let mut choice = Choice { expires_ms: latest_expiry(siblings), ..Choice::default() };
-    for (number, sibling) in numbered {
-        let Some(value) = &sibling.value else {
-            choice
-                .notes
-                .push(format!("sibling {number} is a tombstone and was ignored: deleted data reappears"));
-            continue;
-        };
-        let next = parsed(number, value, prefer)?;
-        merged = Some(match merged {
-            None => (number, next),
-            Some((first, so_far)) if kind(&so_far) == kind(&next) => {
-                (first, merge("", so_far, next, prefer)?)
-            }
-            Some((first, so_far)) => return Err(type_mismatch(first, &so_far, number, &next)),
-        });
+/// The most warnings of one kind for a key. One more counts the rest.
+const WARNINGS_MAX: usize = 5;
+
+/// The options of `--union`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(in crate::command::conflict) struct Union {
+    /// The fields that identify an array item.
+    pub(in crate::command::conflict) by: Vec<String>,
+    pub(in crate::command::conflict) prefer: Option<Prefer>,
+}
+
+#[derive(Debug)]
+pub(in crate::command::conflict) struct United {
+    /// `None` if all siblings are tombstones.
+    pub(super) value: Option<Value>,
+    pub(in crate::command::conflict) warnings: Vec<Warning>,
+    /// The field in which two items agree, although both were kept.
+    pub(in crate::command::conflict) suggested_field: Option<String>,
+}
+
+impl Union {
+    /// Merges the siblings, oldest first. Tombstones are ignored.
+    pub(in crate::command::conflict) fn merge(&self, siblings: &[Sibling]) -> Result<United, Problem> {
+        let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
+        numbered.sort_by_key(|(_, sibling)| age(sibling));
+        let mut merger = Merger { options: self, warnings: BTreeMap::new(), suggested_field: None };
+        let mut merged: Option<(usize, Json<'_>)> = None;
+        for (number, sibling) in numbered {
+            let Some(value) = &sibling.value else { continue };
+            let next = parsed(number, value, self.prefer)?;
+            merged = Some(match merged {
+                None => (number, next),
+                Some((first, so_far)) if kind(&so_far) == kind(&next) => {
+                    (first, merger.merge("", so_far, next)?)
+                }
+                Some((first, so_far)) => return Err(type_mismatch(first, &so_far, number, &next)),
+            });
+        }
+        let merged = merged.map(|(_, json)| json);
+        if let (Some(json), Some(field)) = (&merged, &merger.suggested_field) {
+            self.check_fields_exist(json, field)?;
+        }
+        Ok(United {
+            value: merged.map(|json| encode(&json, siblings)),
+            warnings: merger.warnings.into_iter().flat_map(|(kind, texts)| limited(kind, texts)).collect(),
+            suggested_field: merger.suggested_field,
+        })
     }
+
+    /// A mistyped `--by` would keep both versions of every item.
+    fn check_fields_exist(&self, merged: &Json<'_>, suggested: &str) -> Result<(), Problem> {
+        if self.by.is_empty() || self.by.iter().any(|name| merged.mentions(name)) {
+            return Ok(());
+        }
+        let error = format!("no item has the field `{}`", self.by.join("` or `"));
+        Err(Problem::new(Exit::Refused, "no-union", error).with_hint(format!("try {}", by_option(suggested))))
+    }
+}
+
+/// Keeps the siblings' byte order mark and final newline.
+fn encode(json: &Json<'_>, siblings: &[Sibling]) -> Value {
     let values = || siblings.iter().flat_map(|sibling| &sibling.value).map(Value::as_bytes);
     let mark = if values().any(|value| value.starts_with(BYTE_ORDER_MARK.as_bytes())) {
         BYTE_ORDER_MARK
@@ -48,8 +90,19 @@ pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choi
         ""
     };
     let end = ["\r\n", "\n"].into_iter().find(|end| values().all(|value| value.ends_with(end.as_bytes())));
-    choice.value = merged.map(|(_, json)| Value::from(format!("{mark}{json}{}", end.unwrap_or_default())));
-    Ok(choice)
+    Value::from(format!("{mark}{json}{}", end.unwrap_or_default()))
+}
+
+fn limited(kind: WarningKind, mut texts: Vec<String>) -> impl Iterator<Item = Warning> {
+    if texts.len() > WARNINGS_MAX + 1 {
+        let more = texts.split_off(WARNINGS_MAX).len();
+        texts.push(format!("the same happens in {more} more places"));
+    }
+    texts.into_iter().map(move |text| Warning { kind, text })
+}
+
+fn by_option(field: &str) -> String {
+    format!("--by {}", quoted(&preview(field.as_bytes(), 40)))
 }
 
 fn parsed(number: usize, value: &Value, prefer: Option<Prefer>) -> Result<Json<'_>, Problem> {
@@ -81,72 +134,257 @@ fn type_mismatch(first: usize, so_far: &Json<'_>, number: usize, next: &Json<'_>
     Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT)
 }
 
-/// Recursively merges an older and a newer JSON value.
-fn merge<'a>(
-    path: &str,
-    older: Json<'a>,
-    newer: Json<'a>,
-    prefer: Option<Prefer>,
-) -> Result<Json<'a>, Problem> {
-    match (older, newer) {
-        (Json::Array(older), Json::Array(newer)) => Ok(Json::Array(arrays(older, newer))),
-        (older, newer) if older.identity() == newer.identity() => Ok(older),
-        (Json::Object(older), Json::Object(newer)) => objects(path, older, newer, prefer).map(Json::Object),
-        (_, newer) if prefer == Some(Prefer::Newest) => Ok(newer),
-        (older, newer) => Err(clash(path, &older, &newer)),
-    }
+/// The state of one key's merge.
+struct Merger<'o> {
+    options: &'o Union,
+    warnings: BTreeMap<WarningKind, Vec<String>>,
+    suggested_field: Option<String>,
 }
 
-/// The fields of `older` come first.
-fn objects<'a>(
-    path: &str,
-    mut older: Vec<Field<'a>>,
-    newer: Vec<Field<'a>>,
-    prefer: Option<Prefer>,
-) -> Result<Vec<Field<'a>>, Problem> {
-    let child_path = |name: String| format!("{path}/{}", preview(name.as_bytes(), 60));
-    if let Some(name) = duplicate(&older).or_else(|| duplicate(&newer)) {
-        let error = format!("a sibling has the field {} twice", child_path(name));
-        return Err(Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT));
-    }
-    let indexes: BTreeMap<_, usize> = older.iter().map(Field::identity).zip(0..).collect();
-    for new in newer {
-        match indexes.get(&new.identity()).and_then(|&index| older.get_mut(index)) {
-            Some(old) => old.value = merge(&child_path(new.name()), old.value.clone(), new.value, prefer)?,
-            None => older.push(new),
+impl Merger<'_> {
+    /// Recursively merges an older and a newer JSON value.
+    fn merge<'a>(&mut self, path: &str, older: Json<'a>, newer: Json<'a>) -> Result<Json<'a>, Problem> {
+        match (older, newer) {
+            (Json::Array(older), Json::Array(newer)) => self.arrays(path, older, newer).map(Json::Array),
+            (older, newer) if older.identity() == newer.identity() => Ok(older),
+            (Json::Object(older), Json::Object(newer)) => self.objects(path, older, newer).map(Json::Object),
+            (older, newer) => self.choose(path, &older, newer),
         }
     }
-    Ok(older)
+
+    /// Decides between two versions that cannot both be kept.
+    fn choose<'a>(&mut self, path: &str, older: &Json<'a>, newer: Json<'a>) -> Result<Json<'a>, Problem> {
+        let [old, new] = excerpts(older, &newer);
+        let at = at(path);
+        match self.options.prefer {
+            Some(Prefer::Newest) => {
+                self.warn(WarningKind::VersionDiscarded, format!("the newer {new} replaces {old}{at}"));
+                Ok(newer)
+            }
+            None => Err(Problem::new(
+                Exit::Refused,
+                "no-union",
+                format!("the siblings differ{at}: {old} and {new}"),
+            )
+            .because("these values cannot be merged")
+            .with_hint("use --prefer newest to keep the newer one")),
+        }
+    }
+
+    /// The fields of `older` come first.
+    fn objects<'a>(
+        &mut self,
+        path: &str,
+        mut older: Vec<Field<'a>>,
+        newer: Vec<Field<'a>>,
+    ) -> Result<Vec<Field<'a>>, Problem> {
+        let child_path = |name: String| format!("{path}/{}", preview(name.as_bytes(), 60));
+        if let Some(name) = duplicate(&older).or_else(|| duplicate(&newer)) {
+            let error = format!("a sibling has the field {} twice", child_path(name));
+            return Err(Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT));
+        }
+        let indexes: BTreeMap<_, usize> = older.iter().map(Field::identity).zip(0..).collect();
+        for new in newer {
+            match indexes.get(&new.identity()).and_then(|&index| older.get_mut(index)) {
+                Some(old) => old.value = self.merge(&child_path(new.name()), old.value.clone(), new.value)?,
+                None => older.push(new),
+            }
+        }
+        Ok(older)
+    }
+
+    /// Multiset union: each item occurs as often as in the array that has it most. Items of `older` come first.
+    fn arrays<'a>(
+        &mut self,
+        path: &str,
+        mut older: Vec<Json<'a>>,
+        newer: Vec<Json<'a>>,
+    ) -> Result<Vec<Json<'a>>, Problem> {
+        let by = &self.options.by;
+        let only_older = surplus(&older, &newer);
+        let only_newer = surplus(&newer, &older);
+        self.warn_about_tuples(path, &older, &newer);
+        self.warn_about_versions(path, [&older, &newer], [&only_older, &only_newer]);
+        let repeated: BTreeSet<_> =
+            [&older, &newer].into_iter().flat_map(|items| repeats(items, by)).collect();
+        let versions: BTreeMap<_, usize> =
+            only_older.iter().filter_map(|&index| Some((older.get(index)?.item_id(by)?, index))).collect();
+        for (_, new) in newer.into_iter().enumerate().filter(|(index, _)| only_newer.contains(index)) {
+            let id = new.item_id(by);
+            match id.as_ref().and_then(|id| older.get_mut(*versions.get(id)?)) {
+                Some(old) if id.is_some_and(|id| repeated.contains(&id)) => {
+                    return Err(ambiguous(path, by, old, &new));
+                }
+                Some(old) => *old = self.choose(path, old, new)?,
+                None => older.push(new),
+            }
+        }
+        Ok(older)
+    }
+
+    /// Warns about items that `--by` does not cover, and that agree in what looks like their id.
+    fn warn_about_versions(&mut self, path: &str, arrays: [&[Json<'_>]; 2], surplus: [&BTreeSet<usize>; 2]) {
+        if surplus.iter().any(|indexes| indexes.is_empty()) {
+            return;
+        }
+        let Some(field) = identifying_field(&arrays) else { return };
+        let by = &self.options.by;
+        let [older, newer] = [(arrays[0], surplus[0]), (arrays[1], surplus[1])].map(|(items, indexes)| {
+            let items = indexes.iter().filter_map(|index| items.get(*index));
+            items.filter_map(|item| Some((item.field(&field)?.identity(), item))).collect::<BTreeMap<_, _>>()
+        });
+        for (old, new) in older.iter().filter_map(|(id, old)| Some((old, newer.get(id)?))) {
+            if old.item_id(by).is_some() && new.item_id(by).is_some() {
+                continue;
+            }
+            let [old, new] = excerpts(old, new);
+            let text = format!(
+                "the result has both {old} and {new}{}; if they are versions of one item, use {}",
+                at(path),
+                by_option(&field)
+            );
+            self.warn(WarningKind::VersionsCombined, text);
+            self.suggested_field.get_or_insert_with(|| field.clone());
+        }
+    }
+
+    /// Two or three numbers may be a position or a range, whose union is meaningless.
+    fn warn_about_tuples(&mut self, path: &str, older: &[Json<'_>], newer: &[Json<'_>]) {
+        let is_number =
+            |json: &Json<'_>| matches!(json, Json::Scalar(text) if number::identity(text).is_some());
+        let is_tuple = older.len() == newer.len() && (2..=3).contains(&older.len());
+        if is_tuple && older.iter().chain(newer).all(is_number) && !surplus(newer, older).is_empty() {
+            let [old, new] = excerpts(&Json::Array(older.to_vec()), &Json::Array(newer.to_vec()));
+            let text = format!(
+                "the result joins {old} and {new}{} into one list, which is wrong for a position or a range",
+                at(path)
+            );
+            self.warn(WarningKind::VersionsCombined, text);
+        }
+    }
+
+    fn warn(&mut self, kind: WarningKind, text: String) {
+        self.warnings.entry(kind).or_default().push(text);
+    }
 }
 
-/// Multiset union: each element occurs as often as in the array that has it most. Elements of `older` come
-/// first.
-fn arrays<'a>(mut older: Vec<Json<'a>>, newer: Vec<Json<'a>>) -> Vec<Json<'a>> {
+/// The indexes of the items that are left when each of `others` has cancelled an equal one.
+fn surplus(items: &[Json<'_>], others: &[Json<'_>]) -> BTreeSet<usize> {
     let mut unmatched = BTreeMap::<String, usize>::new();
-    older.iter().for_each(|element| *unmatched.entry(element.identity()).or_default() += 1);
-    for element in newer {
-        match unmatched.get_mut(&element.identity()) {
+    others.iter().for_each(|other| *unmatched.entry(other.identity()).or_default() += 1);
+    let mut left = BTreeSet::new();
+    for (index, item) in items.iter().enumerate() {
+        match unmatched.get_mut(&item.identity()) {
             Some(count) if *count > 0 => *count -= 1,
-            _ => older.push(element),
+            _ => _ = left.insert(index),
         }
     }
-    older
+    left
 }
 
-fn clash(path: &str, older: &Json<'_>, newer: &Json<'_>) -> Problem {
+/// The ids that several of the items have.
+fn repeats(items: &[Json<'_>], by: &[String]) -> Vec<Vec<Option<String>>> {
+    let mut seen = BTreeSet::new();
+    items.iter().filter_map(|item| item.item_id(by)).filter(|id| !seen.insert(id.clone())).collect()
+}
+
+fn ambiguous(path: &str, by: &[String], older: &Json<'_>, newer: &Json<'_>) -> Problem {
+    let [older, newer] = excerpts(older, newer);
+    let error = format!("cannot tell whether {older} and {newer}{} are versions of one item", at(path));
+    Problem::new(Exit::Refused, "no-union", error)
+        .because(format!("one sibling has several items with this {}", by.join(" and ")))
+        .with_hint("name more fields, as in --by sku,size, or use --with or --edit")
+}
+
+fn at(path: &str) -> String {
+    if path.is_empty() { String::new() } else { format!(" at {path}") }
+}
+
+fn excerpts(older: &Json<'_>, newer: &Json<'_>) -> [String; 2] {
     let texts = [older.to_string(), newer.to_string()];
     let sides = texts.each_ref().map(String::as_bytes);
-    let [older, newer] = sides.map(|side| excerpt(side, sides, 60));
-    let error = format!("the siblings differ at {path}: {older} and {newer}");
-    Problem::new(Exit::Refused, "no-union", error)
-        .because("these values cannot be merged")
-        .with_hint("use --prefer newest to keep the newer one")
+    sides.map(|side| excerpt(side, sides, 60))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::command::conflict::sample;
+
+    fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<United, Problem> {
+        Union { by: Vec::new(), prefer }.merge(siblings)
+    }
+
+    /// The value and the warnings.
+    fn by(fields: &str, prefer: Option<Prefer>, values: &[&str]) -> Result<(String, Vec<String>), Problem> {
+        let values: Vec<_> = values.iter().map(|value| Some(value.as_bytes())).collect();
+        let by = fields.split_terminator(',').map(str::to_owned).collect();
+        let united = Union { by, prefer }.merge(&sample::got(&values).siblings)?;
+        let text = String::from_utf8(united.value.unwrap().as_bytes().to_vec()).unwrap();
+        Ok((text, united.warnings.into_iter().map(|warning| warning.text).collect()))
+    }
+
+    const CARTS: [&str; 2] =
+        [r#"[{"sku":"milk","qty":1},{"sku":"eggs","qty":1}]"#, r#"[{"sku":"milk","qty":2}]"#];
+
+    #[test]
+    fn versions_of_an_item_follow_prefer() {
+        let (cart, warnings) = by("sku", Some(Prefer::Newest), &CARTS).unwrap();
+        assert_eq!(cart, r#"[{"sku":"milk","qty":2},{"sku":"eggs","qty":1}]"#);
+        assert_eq!(warnings, [r#"the newer {"sku":"milk","qty":2} replaces {"sku":"milk","qty":1}"#]);
+        assert!(by("sku", None, &CARTS).unwrap_err().hint.unwrap().contains("--prefer newest"));
+        assert_eq!(by("skuu", Some(Prefer::Newest), &CARTS).unwrap_err().hint.unwrap(), "try --by sku");
+    }
+
+    #[test]
+    fn items_without_the_field_are_all_kept() {
+        let carts = [r#"{"a":[{"sku":null,"n":1},7,7]}"#, r#"{"a":[{"sku":null,"n":2},7,{"sku":1}]}"#];
+        let (cart, _) = by("sku", Some(Prefer::Newest), &carts).unwrap();
+        assert_eq!(cart, r#"{"a":[{"sku":null,"n":1},7,7,{"sku":null,"n":2},{"sku":1}]}"#);
+    }
+
+    #[test]
+    fn a_field_that_repeats_within_a_sibling_discards_nothing() {
+        let carts = [
+            r#"[{"sku":1,"size":"S"},{"sku":1,"size":"M"}]"#,
+            r#"[{"sku":1,"size":"S"},{"sku":1,"size":"L"}]"#,
+        ];
+        assert!(by("sku", Some(Prefer::Newest), &carts).unwrap_err().error.starts_with("cannot tell"));
+        let all = r#"[{"sku":1,"size":"S"},{"sku":1,"size":"M"},{"sku":1,"size":"L"}]"#;
+        assert_eq!(by("sku,size", None, &carts).unwrap(), (all.to_owned(), Vec::new()));
+    }
+
+    #[test]
+    fn only_likely_versions_get_a_warning() {
+        let warnings = |values: &[&str]| by("", None, values).unwrap().1;
+        assert!(warnings(&CARTS)[0].ends_with("use --by sku"));
+        assert!(
+            warnings(&[r#"[{"n":1,"what":"jam"}]"#, r#"[{"n":2,"what":"jam"}]"#])[0].ends_with("--by what")
+        );
+        assert!(
+            warnings(&[r#"{"at":[52.5,13.4]}"#, r#"{"at":[48.1,11.6]}"#])[0].contains("at /at into one list")
+        );
+        let different =
+            [r#"[{"unit":"box","qty":1,"name":"eggs"}]"#, r#"[{"unit":"box","qty":1,"name":"tea"}]"#];
+        assert_eq!(warnings(&different), [""; 0]);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn each_sku_keeps_its_newest_quantity(
+            carts in proptest::collection::vec(proptest::collection::btree_map(0..6_u8, 1..4_u8, 0..6), 2..5)
+        ) {
+            let encode = |cart: &BTreeMap<u8, u8>| {
+                cart.iter().map(|(sku, qty)| serde_json::json!({"sku": sku, "qty": qty})).collect::<serde_json::Value>()
+            };
+            let texts: Vec<_> = carts.iter().map(|cart| encode(cart).to_string()).collect();
+            let texts: Vec<_> = texts.iter().map(String::as_str).collect();
+            let (merged, _) = by("sku", Some(Prefer::Newest), &texts).unwrap();
+            let mut merged: Vec<serde_json::Value> = serde_json::from_str(&merged).unwrap();
+            merged.sort_by_key(|item| item["sku"].as_u64());
+            assert_eq!(serde_json::Value::from(merged), encode(&carts.into_iter().flatten().collect()));
+        }
+    }
 
     fn merged(values: &[Option<&str>], prefer: Option<Prefer>) -> Result<(String, usize), Problem> {
         let values: Vec<Option<&[u8]>> = values.iter().map(|value| value.map(str::as_bytes)).collect();
@@ -155,7 +393,7 @@ mod tests {
             || "(deleted)".to_owned(),
             |value| String::from_utf8(value.as_bytes().to_vec()).unwrap(),
         );
-        Ok((text, choice.notes.len()))
+        Ok((text, choice.warnings.len()))
     }
 
     fn text(values: &[&str]) -> String {
@@ -225,8 +463,8 @@ mod tests {
     }
 
     #[test]
-    fn tombstones_are_ignored_with_a_note() {
-        assert_eq!(merged(&[Some("[1]"), None], None).unwrap(), ("[1]".into(), 1));
-        assert_eq!(merged(&[None, None], None).unwrap(), ("(deleted)".into(), 2));
+    fn tombstones_are_ignored() {
+        assert_eq!(merged(&[Some("[1]"), None], None).unwrap(), ("[1]".into(), 0));
+        assert_eq!(merged(&[None, None], None).unwrap(), ("(deleted)".into(), 0));
     }
 }

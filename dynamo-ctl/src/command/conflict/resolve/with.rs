@@ -1,15 +1,16 @@
 //! `--with`: runs a merge command that reads the siblings on standard input and prints the value.
 
 use std::collections::BTreeMap;
-use std::process::Stdio;
 
 use serde_json::value::{RawValue, to_raw_value};
 use shared::key::{VALUE_BYTES_MAX, Value};
 use shared::wire::client::{Got, Sibling};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::process::{ChildStdout, Command};
+use tokio::process::ChildStdout;
 
 use super::from::Target;
+use super::shell;
+use crate::command::conflict::gzip;
 use crate::command::conflict::json::{BYTE_ORDER_MARK, Json, number};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
@@ -43,13 +44,8 @@ pub(super) async fn run(
     }
     let payload = encode_input(target, got, map)
         .map_err(|error| failed("input could not be encoded").because(error.to_string()))?;
-    let mut child = Command::new("sh")
-        .args(["-c", command])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn()
-        .map_err(|error| failed("could not be started").because(error.to_string()))?;
+    let mut child =
+        shell::spawn(command).map_err(|error| failed("could not be started").because(error.to_string()))?;
     let (input, output) = (child.stdin.take(), child.stdout.take());
     let write_input = async move {
         if let Some(mut input) = input {
@@ -66,7 +62,9 @@ pub(super) async fn run(
         return Err(failed(&format!("output exceeds the value size limit of {VALUE_BYTES_MAX} bytes")));
     }
     if !status.success() {
-        return Err(failed("failed").because(status.to_string()));
+        return Err(failed("failed")
+            .because(status.to_string())
+            .with_hint("every part of it counts; if one may fail, write it as `{ PART || true; }`"));
     }
     if merged.is_empty() {
         return Err(failed("printed nothing")
@@ -78,9 +76,12 @@ pub(super) async fn run(
 
 /// Many JSON tools round long numbers without an error, which would turn one id into another.
 fn check_numbers(got: &Got, merged: &[u8]) -> Result<(), Problem> {
-    let Ok(output) = Json::parse(merged) else { return Ok(()) };
+    let text = |value: &[u8]| gzip::whole_text(value).unwrap_or_else(|| value.to_vec());
+    let merged = text(merged);
+    let Ok(output) = Json::parse(&merged) else { return Ok(()) };
     let values = got.siblings.iter().flat_map(|sibling| &sibling.value);
-    let inputs: Vec<_> = values.flat_map(|value| Json::parse(value.as_bytes())).collect();
+    let texts: Vec<_> = values.map(|value| text(value.as_bytes())).collect();
+    let inputs: Vec<_> = texts.iter().flat_map(|text| Json::parse(text)).collect();
     let Some((original, rounded)) = number::find_rounded(&inputs, &output) else { return Ok(()) };
     let [original, rounded] = [original, rounded].map(|number| preview(number.as_bytes(), 40));
     Err(failed(&format!("rounded {original} to {rounded}"))
