@@ -9,7 +9,7 @@ use shared::wire::conflict::Circumstances;
 use super::clock::{ClockEntryForm, disambiguate_incarnations};
 use crate::output::{Column, Item, cell, or_unknown};
 use crate::text::{JsonBytes, variant_name};
-use crate::units::{finite_expiry, format_bytes, format_timestamp};
+use crate::units::{finite_expiry, format_bytes, format_duration, format_timestamp, now_ms};
 
 /// The length of a sibling's name, in hexadecimal digits.
 const NAME_DIGITS: usize = 6;
@@ -105,15 +105,21 @@ pub fn names(siblings: &[Sibling]) -> Vec<String> {
 
 impl Item for SiblingForm {
     const KIND: &str = "sibling";
+    const OPTIONAL: &[&str] = &["FORMAT", "BYTES"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("#", |row| cell(row.sibling)),
         Column::new("KEEP", |row| cell(&row.keep)),
-        Column::new("DOT", |row| cell(row.dot.notation())),
+        Column::wide("DOT", |row| cell(row.dot.notation())),
         Column::new("WRITTEN", |row| cell(&row.written)),
         Column::new("BYTES", |row| cell(format_bytes(row.value_bytes as u64)).dash_if(row.deleted)),
         Column::<Self>::new("FORMAT", |row| cell(&row.shown_as)).formerly("AS"),
+        Column::narrow("EXPIRES", |row| {
+            let left =
+                row.expires_ms.map(|ms| format!("in {}", format_duration(ms.saturating_sub(now_ms()))));
+            cell(left.as_deref().unwrap_or("never")).dash_if(row.deleted)
+        }),
         Column::<Self>::new("CONDITIONS", |row| cell(row.how())).formerly("HOW"),
-        Column::new("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
+        Column::wide("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),
         Column::wide("EXPIRES", |row| {
             cell(row.expires_ms.map_or_else(|| "never".to_owned(), format_timestamp))

@@ -81,7 +81,7 @@ fn carts_merge_after_a_partition_without_losing_additions() {
     assert_eq!(listed["items"][0]["cause"], "split", "{listed}");
     let shown = expect(&lab, 0, &["conflict", "show", &key]);
     assert!(
-        shown.text().contains("2 siblings since ") && shown.text().contains("; cause: partition or outage"),
+        shown.text().contains("2 siblings since ") && shown.text().contains("cause: partition or outage"),
         "{shown:?}"
     );
 
@@ -185,7 +185,7 @@ fn conflicts_are_listed_counted_and_shown_with_replicas() {
     };
     let boxes = drawn("xterm");
     assert!(boxes.text().contains("\n[] ┬─▶ 1 "), "{}", boxes.text());
-    assert!(boxes.stderr.contains("merge siblings with `dynamo-ctl conflict resolve`"), "{boxes:?}");
+    assert!(boxes.text().contains("dynamo-ctl conflict resolve cart:2 --edit"), "{boxes:?}");
     let plain = drawn("dumb");
     assert!(plain.text().contains("\n[] +-> 1 ") && plain.text().is_ascii(), "{}", plain.text());
 

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use shared::wire::client::{ClockEntry, Got};
 
+use super::prose::fill;
 use crate::form::clock::{ClockEntryForm, format_clock};
 use crate::form::sibling::SiblingForm;
 
@@ -55,20 +56,25 @@ pub(super) fn replaced(got: &Got, form: impl Fn(&ClockEntry) -> ClockEntryForm) 
     got.clock.iter().filter(|entry| !dots.contains(&dot(entry))).map(form).collect()
 }
 
-/// Renders the graph as lines of text.
-pub(super) fn graph(replaced: &[ClockEntryForm], siblings: &[SiblingForm], glyphs: Glyphs) -> Vec<String> {
+/// Renders the graph as lines of text, at most `screen` columns wide.
+pub(super) fn graph(
+    replaced: &[ClockEntryForm],
+    siblings: &[SiblingForm],
+    glyphs: Glyphs,
+    screen: usize,
+) -> Vec<String> {
     let (without_context, with_context): (Vec<&SiblingForm>, Vec<&SiblingForm>) =
         siblings.iter().partition(|sibling| sibling.circumstances.blind);
     let ancestors = ancestors(replaced);
     let width = if with_context.is_empty() { NO_ANCESTORS.len() } else { ancestors.chars().count() };
     let mut lines = Vec::new();
     if !with_context.is_empty() {
-        lines.extend(branch(&ancestors, &with_context, glyphs));
+        lines.extend(branch(&ancestors, &with_context, glyphs, screen));
     } else if !replaced.is_empty() {
-        lines.push(format!("{} (replaced or expired)", format_clock(replaced)));
+        lines.extend(fill(&format!("{} (replaced or expired)", format_clock(replaced)), 0, 1, screen));
     }
     if !without_context.is_empty() {
-        lines.extend(branch(&format!("{NO_ANCESTORS:<width$}"), &without_context, glyphs));
+        lines.extend(branch(&format!("{NO_ANCESTORS:<width$}"), &without_context, glyphs, screen));
     }
     lines
 }
@@ -82,7 +88,7 @@ fn ancestors(replaced: &[ClockEntryForm]) -> String {
     format!("[{known}...]")
 }
 
-fn branch(root: &str, siblings: &[&SiblingForm], glyphs: Glyphs) -> Vec<String> {
+fn branch(root: &str, siblings: &[&SiblingForm], glyphs: Glyphs, screen: usize) -> Vec<String> {
     let last = siblings.len() - 1;
     let blank = " ".repeat(root.chars().count());
     let labels: Vec<Vec<String>> = siblings.iter().map(|sibling| label(sibling)).collect();
@@ -93,7 +99,14 @@ fn branch(root: &str, siblings: &[&SiblingForm], glyphs: Glyphs) -> Vec<String> 
         (number, last) if number == last => format!("{blank} {} {label}", glyphs.last),
         _ => format!("{blank} {} {label}", glyphs.middle),
     };
-    labels.into_iter().enumerate().map(line).collect()
+    let beside: Vec<String> = labels.iter().cloned().enumerate().map(line).collect();
+    if beside.iter().all(|line| line.chars().count() <= screen) {
+        return beside;
+    }
+    let below = labels.iter().enumerate().flat_map(|(number, label)| {
+        fill(&format!("{} {label}", if number == last { glyphs.last } else { glyphs.middle }), 1, 7, screen)
+    });
+    fill(root.trim_end(), 0, 1, screen).into_iter().chain(below).collect()
 }
 
 fn label(sibling: &SiblingForm) -> Vec<String> {
@@ -114,7 +127,7 @@ mod tests {
     fn drawn(got: &Got, glyphs: Glyphs) -> String {
         let map = crate::form::sample::map();
         let forms = SiblingForm::all(&got.siblings, &map);
-        graph(&replaced(got, |entry| ClockEntryForm::of(entry, &map)), &forms, glyphs).join("\n")
+        graph(&replaced(got, |entry| ClockEntryForm::of(entry, &map)), &forms, glyphs, 80).join("\n")
     }
 
     #[test]

@@ -1,6 +1,10 @@
-//! `conflict show`: the siblings of a key side by side, and their causal history.
+//! `conflict show`: the siblings of a key side by side, what differs, why, and how to resolve it.
 
-use comfy_table::Table;
+mod advice;
+mod cause;
+mod differences;
+
+use dynamo_client::shell::quoted;
 use dynamo_client::types::DataType;
 use shared::key::Value;
 use shared::wire::client::{ClockEntry, Got, Sibling};
@@ -9,6 +13,8 @@ use shared::wire::conflict::Cause;
 use super::columns::{COLUMN_MIN, Columns};
 use super::excerpt::common_prefix;
 use super::graph::{Glyphs, graph, replaced};
+use super::gzip::{self, Unpacked};
+use super::prose::{self, fill};
 use super::read::{self, TracedRead};
 use super::view::{HEX_WIDTH_MIN, Kind, Rendered, ValueFormat};
 use crate::command::get::not_found;
@@ -16,24 +22,31 @@ use crate::command::place::{KeyLocation, Place, ReadArgs};
 use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
 use crate::form::conflict::describe_cause;
 use crate::form::sibling::SiblingForm;
+use crate::output::terminal_columns;
 use crate::prelude::*;
+use crate::text::KeyEncoding;
 
 /// The output width without a terminal.
-const WIDTH: usize = 100;
+const WIDTH: usize = 80;
 
-/// Show the siblings of a key side by side.
+/// Longer lines of prose are hard to read.
+const PROSE_WIDTH_MAX: usize = 100;
+
+/// Show a key's siblings: what differs, why, and how to resolve it.
 ///
 /// Siblings are numbered from the oldest; `conflict diff` takes these numbers. KEEP is the label for
-/// `conflict resolve --keep`, and changes whenever the siblings do. The other columns show the write that
-/// made the sibling (its dot), when and how it was made, and the nodes that hold it. With replicas per zone, the
-/// heading of each value names the zone that wrote it.
+/// `conflict resolve --keep`, and changes whenever the siblings do. The other columns show when and how each was
+/// written, and when it expires. The heading of each value names the write that made it (its dot) and, with replicas
+/// per zone, the zone that wrote it.
 ///
 /// The values follow. Of long values, the lines around their first differences are shown. JSON is indented, with
-/// its fields sorted. A note names siblings that are identical.
+/// its fields sorted. Of a gzip value, up to 1 MiB of the text inside is shown, except with `--as hex`.
 ///
 /// A graph then shows each sibling to the right of its ancestors. A write with a context
 /// descends from the versions that its writer had read: `[...]` names those known to be replaced. A write
 /// without a context has no ancestors: `[]`.
+///
+/// The last three sections describe the differences and their cause, and suggest `conflict resolve` commands.
 #[derive(Debug, Args)]
 pub(super) struct ConflictShow {
     /// The key.
@@ -130,11 +143,16 @@ impl ConflictShow {
         let glyphs = Glyphs::of_process();
         let mut forms = reading.forms(map);
         let got = &reading.got;
-        let values: Vec<Option<&[u8]>> =
-            got.siblings.iter().map(|sibling| sibling.value.as_ref().map(Value::as_bytes)).collect();
+        let unpacked = self.unpack(&got.siblings);
+        let values: Vec<Option<&[u8]>> = (got.siblings.iter().zip(&unpacked))
+            .map(|(sibling, unpacked)| match unpacked {
+                Some(unpacked) => Some(unpacked.text.as_slice()),
+                None => sibling.value.as_ref().map(Value::as_bytes),
+            })
+            .collect();
         let kinds = self.form.kinds(&values);
-        for (form, kind) in forms.iter_mut().zip(&kinds) {
-            form.shown_as = variant_name(kind);
+        for ((form, kind), unpacked) in forms.iter_mut().zip(&kinds).zip(&unpacked) {
+            form.shown_as = variant_name(kind) + if unpacked.is_some() { "+gzip" } else { "" };
         }
         if let Some(site) = site {
             for (form, sibling) in forms.iter_mut().zip(&got.siblings) {
@@ -148,29 +166,78 @@ impl ConflictShow {
         }
         let dots = forms.iter_mut().map(|form| &mut form.dot);
         disambiguate_incarnations(dots.chain(&mut head.clock).chain(&mut head.replaced));
+        let width = width(output);
         let mut after = vec![String::new()];
         let column_min = if kinds.contains(&Kind::Hex) { HEX_WIDTH_MIN } else { COLUMN_MIN };
-        let columns = Columns::new(values.len(), column_min, width(output), glyphs.bar);
+        let columns = Columns::new(values.len(), column_min, width, glyphs.bar);
         let rendered: Vec<_> = values
             .iter()
             .zip(kinds)
             .map(|(value, kind)| Rendered::new(*value, kind, columns.width))
             .collect();
         after.extend(columns.lay_out(&self.blocks(&forms, &rendered)));
-        after.extend(look_alike(&values, &rendered));
         after.push(String::new());
-        after.extend(graph(&head.replaced, &forms, glyphs));
-        after.extend(remarks(&head));
-        let lines = lines(&self.place.bucket, key, got, &head);
-        let is_conflict = forms.len() > 1;
-        let document = Document { kind: "conflict", head, lines, items: forms };
-        output.document_with_footer(&document, &after)?;
-        if is_conflict && output.format().is_table() {
-            output.note(
-                "merge siblings with `dynamo-ctl conflict resolve`, or compare two with `conflict diff`",
-            );
+        after.extend(graph(&head.replaced, &forms, glyphs, width));
+        after.extend(remarks(&head).iter().flat_map(|remark| fill(remark, 0, 2, width)));
+        let cuts = cuts(&unpacked, got.siblings.len());
+        if got.siblings.len() > 1 {
+            let mut differences = cuts;
+            differences.extend(differences::of_values(&values));
+            differences.extend(look_alike(&got.siblings, &rendered));
+            differences.extend(differences::of_expiries(&got.siblings));
+            let width = width.min(PROSE_WIDTH_MAX);
+            after.extend(section("What differs", &differences, width));
+            after.extend(section("Why", &cause::sentences(&got.siblings), width));
+            after.extend(self.what_to_run(output, key, &got.siblings, width));
+        } else {
+            after.extend(cuts);
         }
-        Ok(())
+        let lines = lines(&self.place.bucket, key, got, &head, width);
+        output.document_with_footer(&Document { kind: "conflict", head, lines, items: forms }, &after)
+    }
+
+    /// The text inside each sibling that is gzip.
+    fn unpack(&self, siblings: &[Sibling]) -> Vec<Option<Unpacked>> {
+        let unpack = |sibling: &Sibling| match self.form {
+            ValueFormat::Hex => None,
+            _ => gzip::unpack(sibling.value.as_ref()?.as_bytes(), gzip::share(siblings.len())),
+        };
+        siblings.iter().map(unpack).collect()
+    }
+
+    fn what_to_run(&self, output: &Output, key: &Key, siblings: &[Sibling], width: usize) -> Vec<String> {
+        let program = format!("dynamo-ctl{}", output.cluster_options);
+        let resolve = [vec![program.clone(), "conflict resolve".to_owned()], self.arguments(key)].concat();
+        let mut steps: Vec<_> = (advice::for_siblings(siblings).into_iter())
+            .map(|advice| (advice.purpose, [resolve.clone(), advice.options].concat()))
+            .collect();
+        if siblings.iter().any(|sibling| sibling.circumstances.blind) {
+            let purpose = "Find the client that writes without a context, or the conflicts will return:";
+            steps.push((purpose.to_owned(), vec![program, "client list --sort siblings".to_owned()]));
+        }
+        let mut lines = section("What to run", &[], width);
+        for (purpose, command) in steps {
+            lines.extend(fill(&purpose, 2, 2, width));
+            lines.extend(prose::command(&command, 4, width));
+        }
+        lines
+    }
+
+    /// The arguments that name the key in a suggested command.
+    fn arguments(&self, key: &Key) -> Vec<String> {
+        let bytes = key.as_bytes();
+        let text = preview(bytes, bytes.len());
+        let mut arguments = if text.as_bytes() == bytes && !text.starts_with('-') {
+            vec![quoted(&text)]
+        } else {
+            let digits = String::from_utf8_lossy(&KeyEncoding::Hex.encode(bytes)).into_owned();
+            vec![digits, "--key-encoding hex".to_owned()]
+        };
+        let bucket = &self.place.bucket;
+        if bucket.as_str() != "default" || std::env::var_os("DYNAMO_BUCKET").is_some() {
+            arguments.push(format!("-b {bucket}"));
+        }
+        arguments
     }
 
     /// Renders each value under its sibling's number and dot.
@@ -185,24 +252,50 @@ impl ConflictShow {
     }
 }
 
+fn section(title: &str, sentences: &[String], width: usize) -> Vec<String> {
+    let body = sentences.iter().flat_map(|sentence| fill(sentence, 2, 2, width));
+    [String::new(), title.to_owned()].into_iter().chain(body).collect()
+}
+
+/// Names siblings, as in `#1, #2 and #4`.
+fn list(numbers: impl IntoIterator<Item = usize>) -> String {
+    let names: Vec<String> = numbers.into_iter().map(|number| format!("#{number}")).collect();
+    match names.split_last() {
+        Some((last, others)) if (1..5).contains(&others.len()) => format!("{} and {last}", others.join(", ")),
+        _ => join_truncated(&names, 4),
+    }
+}
+
+/// A sentence about the gzip values that were too long, if there are any.
+fn cuts(unpacked: &[Option<Unpacked>], siblings: usize) -> Vec<String> {
+    let is_cut = |unpacked: &Option<Unpacked>| unpacked.as_ref().is_some_and(|unpacked| !unpacked.is_whole);
+    let cut: Vec<usize> =
+        (1..).zip(unpacked).filter(|(_, one)| is_cut(one)).map(|(number, _)| number).collect();
+    if cut.is_empty() {
+        return Vec::new();
+    }
+    vec![format!(
+        "Only the first {} inside {} was read.",
+        format_bytes(gzip::share(siblings) as u64),
+        list(cut)
+    )]
+}
+
 /// Explains each value that looks like an earlier one.
-fn look_alike(values: &[Option<&[u8]>], rendered: &[Rendered<'_>]) -> Vec<String> {
+fn look_alike(siblings: &[Sibling], rendered: &[Rendered<'_>]) -> Vec<String> {
     let all = || {
-        (1..)
-            .zip(values)
-            .zip(rendered)
-            .filter_map(|((number, value), shown)| Some((number, (*value)?, shown)))
+        (1..).zip(siblings).zip(rendered).filter_map(|((number, sibling), shown)| {
+            Some((number, sibling.value.as_ref()?.as_bytes(), shown))
+        })
     };
     let explain = |(number, value, shown): (usize, &[u8], &Rendered<'_>)| {
         let earlier = || all().take_while(|(other, ..)| *other < number);
         if let Some((first, ..)) = earlier().find(|(_, other, _)| *other == value) {
-            return Some(format!("siblings {first} and {number} are identical"));
+            return Some(format!("#{first} and #{number} are identical."));
         }
         let (first, other, _) = earlier().find(|(.., other)| shown.first_difference(other).is_none())?;
         let offset = common_prefix(value, other);
-        Some(format!(
-            "siblings {first} and {number} look alike, but differ at byte {offset}; use --as hex to see it"
-        ))
+        Some(format!("#{first} and #{number} look alike, but differ at byte {offset}: see --as hex."))
     };
     all().filter_map(explain).collect()
 }
@@ -247,7 +340,7 @@ fn holdings(map: &ClusterMap, reading: &TracedRead) -> Option<Vec<Holding>> {
     })
 }
 
-fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead) -> Vec<String> {
+fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead, width: usize) -> Vec<String> {
     let name = format!("{bucket}/{}", preview(key.as_bytes(), 60));
     let what = match (head.cause, &head.since, got.siblings.as_slice()) {
         (Some(cause), Some(since), siblings) => format!(
@@ -258,10 +351,14 @@ fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead) -> Vec<String
         (_, _, [only]) if only.value.is_none() => "deleted; no conflict".to_owned(),
         _ => "one value; no conflict".to_owned(),
     };
-    vec![
-        format!("{name}: {what}"),
-        format!("{}; vector clock {}", head.location.line(), format_clock(&head.clock)),
-    ]
+    let place = format!("{}; vector clock {}", head.location.line(), format_clock(&head.clock));
+    let fit = |line: &str| match line.rsplit_once("; ") {
+        Some((start, end)) if fill(line, 0, 2, width).len() > 1 => {
+            [fill(start, 0, 2, width), fill(end, 0, 2, width)].concat()
+        }
+        _ => fill(line, 0, 2, width),
+    };
+    [fit(&format!("{name}: {what}")), fit(&place)].concat()
 }
 
 /// Notes about replicas that lack siblings or did not respond.
@@ -283,6 +380,5 @@ fn remarks(head: &SiblingsHead) -> Vec<String> {
 }
 
 fn width(output: &Output) -> usize {
-    let terminal = output.is_terminal.then(|| Table::new().width()).flatten();
-    terminal.map_or(WIDTH, usize::from)
+    output.is_terminal.then(terminal_columns).flatten().unwrap_or(WIDTH)
 }

@@ -8,6 +8,7 @@ mod text;
 use shared::key::Value;
 use shared::wire::client::{Got, Sibling};
 
+use super::gzip;
 use super::json::Json;
 use super::view::{Kind, ValueFormat, is_structured};
 use crate::command::conflict::diff::difference::{Change, Difference};
@@ -20,7 +21,8 @@ use crate::text::is_terminal_safe;
 ///
 /// JSON is compared by structure: the paths (as in RFC 6901) that were added, removed or changed. Text is
 /// compared line by line, anything else byte by byte. A tombstone is treated as empty. Siblings are numbered
-/// as in `conflict show`; by default the first two are compared.
+/// as in `conflict show`; by default the first two are compared. The table compares the text inside gzip values
+/// of up to 1 MiB, except with `--as hex`.
 ///
 /// In machine output, `from` and `to` are strings with the JSON text if parsing would change it, as it does
 /// duplicate fields and numbers beyond 64 bits.
@@ -80,7 +82,14 @@ impl Subcommand for ConflictDiff {
         }
         let (from, to) = self.numbers(&got, &mut app.output)?;
         let (one, other) = (bytes_of(chosen(&got, from)?), bytes_of(chosen(&got, to)?));
-        let (kind, differences) = compare(self.form, one, other)?;
+        let unpacks = app.output.format().is_table() && self.form != ValueFormat::Hex;
+        let [one_text, other_text] =
+            if unpacks { [one, other].map(|value| gzip::whole_text(value?)) } else { [None, None] };
+        if one_text.is_some() || other_text.is_some() {
+            app.output.note("comparing the text inside gzip; use --as hex for the stored bytes");
+        }
+        let (kind, differences) =
+            compare(self.form, one_text.as_deref().or(one), other_text.as_deref().or(other))?;
         let head = DiffHead {
             bucket: self.place.bucket.clone(),
             key: key.as_bytes().into(),
