@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use dynamo_testkit::Lab;
 
-use super::{Contents, assert_contents, export, import};
+use super::{Contents, assert_contents, export, import, one_node, script};
 use crate::shell::{ctl, rows};
 use crate::terminal::on_terminal;
 
@@ -46,6 +46,35 @@ fn the_prompt_shows_results_that_are_computed_once() {
 }
 
 #[test]
+fn the_prompt_the_dry_run_and_the_summary_count_deletions_and_expiries() {
+    let lab = Lab::new();
+    let _cluster = one_node(&lab);
+    script(
+        &lab,
+        "for key in k1 k2 k3; do race $key [1] [2]; done
+        race k4 [1]; dynamo-ctl delete k4 --context-in seen; dynamo-ctl put k4 [2] --context-in seen
+        race k5 [1]; dynamo-ctl put k5 [2] --context-in seen --ttl 1h
+        seq -f k%g 5 > list",
+    );
+    let foreseen = "deletions to override: 1; expiries to change: 1 (1 to an earlier time)";
+    let dry = ctl(&lab, 0, "conflict resolve --from list --newest --dry-run");
+    assert!(dry.text().ends_with(&format!("{foreseen}\n")), "{dry:?}");
+    let single = ctl(&lab, 0, "conflict resolve k5 --newest --dry-run");
+    assert!(single.stderr.contains("whereas sibling 1 never expires"), "{single:?}");
+    let with_ttl =
+        ctl(&lab, 0, "conflict resolve --from list --union --ttl 1m --dry-run --jq .expiries_shortened");
+    assert_eq!(with_ttl.text(), "5\n");
+
+    let line = "dynamo-ctl conflict resolve --from list --newest --progress plain";
+    let screen = on_terminal(&lab, line, "echo y").expect_code(0);
+    let (before, after) = screen.text().split_once("[y/N]").unwrap();
+    assert!(before.contains(foreseen), "{before}");
+    assert!(after.contains("100%  5 of 5 keys"), "{after}");
+    let summary = "deletions overridden: 1; expiries changed: 1 (1 to an earlier time)";
+    assert_eq!(after.lines().last(), Some(summary), "{after}");
+}
+
+#[test]
 fn an_interrupted_wrong_merge_is_undone_and_later_writes_survive() {
     let (lab, mut expected) = (Lab::new(), carts(10_000));
     let mut cluster = lab.dev(&["--partitions", "16"]);
@@ -62,6 +91,9 @@ fn an_interrupted_wrong_merge_is_undone_and_later_writes_survive() {
     assert_eq!(interrupted.status.code(), Some(130));
     let merged = export(&lab, "carts").values().filter(|values| values[..] == [b"[]"]).count();
     assert!((5_000..10_000).contains(&merged), "{merged}");
+    let said = String::from_utf8(interrupted.stderr).unwrap();
+    let summary = said.lines().find_map(|line| serde_json::from_str::<serde_json::Value>(line).ok()).unwrap();
+    assert_eq!([&summary["resolved"], &summary["not_attempted"]], [merged, 10_000 - merged]);
 
     for line in ["put k1 later --update", "put k2 [] --update", "delete k3", "put k9999 later --update"] {
         ctl(&lab, 0, &format!("{line} -b carts"));
@@ -70,7 +102,7 @@ fn an_interrupted_wrong_merge_is_undone_and_later_writes_survive() {
     expected.get_mut("k2").unwrap().push(b"[]".into());
     expected.remove("k3");
     expected.insert("k9999".to_owned(), vec![b"later".into()]);
-    let undo = String::from_utf8(interrupted.stderr).unwrap().split('`').nth(1).unwrap().to_owned();
+    let undo = said.split('`').nth(1).unwrap().to_owned();
     lab.bash(&undo).expect_code(0);
     assert_contents(&lab, "carts", &expected);
     assert_eq!(lab.bash(&format!("{undo} --jq .siblings_written")).expect_code(0).text(), "0\n");
@@ -102,6 +134,22 @@ fn an_undo_restores_expiries_and_tombstones_under_either_policy() {
             assert!(old.abs_diff(new) < 60_000, "{before} became {after}");
         }
     }
+}
+
+#[test]
+fn an_undo_keeps_the_cause_although_a_node_is_down() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--partitions", "8"]);
+    script(&lab, "race raced a b; dynamo-ctl put blind a; dynamo-ctl put blind b");
+    let conditions = || {
+        let query = "--jq '[.cause, [.items[] | .value, .blind, .apart]]'";
+        script(&lab, &format!("for key in raced blind; do dynamo-ctl conflict show $key {query}; done"))
+    };
+    let before = conditions();
+    cluster.kill9(3);
+    script(&lab, "dynamo-ctl keys | dynamo-ctl conflict resolve --from - --newest --save saved --yes");
+    ctl(&lab, 0, "import saved");
+    assert_eq!(conditions().text(), before.text());
 }
 
 #[test]

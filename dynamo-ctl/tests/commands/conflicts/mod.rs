@@ -1,12 +1,13 @@
 //! Conflict resolution with realistic values, and in bulk.
 
 mod bulk;
+mod causes;
 mod values;
 
 use std::collections::BTreeMap;
 
 use dynamo_ctl::text::JsonBytes;
-use dynamo_testkit::Lab;
+use dynamo_testkit::{Cluster, Lab, Output};
 use serde_json::json;
 
 use crate::shell::{records, siblings};
@@ -46,4 +47,19 @@ fn assert_contents(lab: &Lab, bucket: &str, expected: &Contents) {
         };
         assert_eq!(shown(&found), shown(expected), "{bucket}/{key}");
     }
+}
+
+fn one_node(lab: &Lab) -> Cluster {
+    lab.dev(&["--nodes", "1", "--partitions", "8"])
+}
+
+/// Runs shell lines that must succeed. `race KEY VALUE...` writes each value with the context of one read.
+#[track_caller]
+fn script(lab: &Lab, lines: &str) -> Output {
+    let race = r#"race() {
+        key=$1; shift
+        dynamo-ctl put "$key" '[]' && dynamo-ctl get "$key" --context-out seen > /dev/null
+        for value; do dynamo-ctl put "$key" "$value" --context-in seen 2> /dev/null; done
+    }"#;
+    lab.bash(&format!("set -e -o pipefail; {race}; {lines}")).expect_code(0)
 }

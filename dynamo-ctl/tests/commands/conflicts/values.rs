@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use dynamo_ctl::text::is_terminal_safe;
+use dynamo_testkit::Lab;
 use dynamo_testkit::transcript::steps;
 use dynamo_testkit::values::{Conflict, Values};
-use dynamo_testkit::{Cluster, Lab};
 
-use super::{Contents, assert_contents, export, import};
-use crate::examples::{GUIDES, TUTORIAL};
+use super::{Contents, assert_contents, export, import, one_node, script};
+use crate::examples::GUIDES;
 use crate::shell::{ctl, rows};
 
 /// Compares JSON with a parser other than ours, which keeps all digits and duplicate fields.
@@ -22,10 +22,6 @@ items = lambda text: sorted(map(repr, json.loads(text, parse_float=number, parse
 for found, expected in json.load(sys.stdin):
     assert items(found) == items(expected), (found, expected)
 ";
-
-fn one_node(lab: &Lab) -> Cluster {
-    lab.dev(&["--nodes", "1", "--partitions", "8"])
-}
 
 fn generate(seeds: u64) -> (BTreeMap<String, Conflict>, Contents) {
     let conflicts: BTreeMap<_, _> =
@@ -79,7 +75,7 @@ fn values_are_piped_unchanged_and_shown_with_their_difference() {
     assert_contents(&lab, "default", &oldest);
     assert_contents(&lab, "piped", &oldest);
     let same = ctl(&lab, 0, "put same a && dynamo-ctl put same a && dynamo-ctl conflict show same");
-    assert!(same.text().contains("siblings 1 and 2 are identical"), "{same:?}");
+    assert!(same.text().contains("#1 and #2 are identical"), "{same:?}");
 }
 
 #[test]
@@ -112,7 +108,7 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
         let joined = text.split("\\\n").map(str::trim_start).collect::<String>();
         joined.lines().filter_map(|line| Some(line[line.find("--with \"")?..].to_owned())).collect()
     };
-    let found = [examples(help.text()), examples(TUTORIAL), examples(GUIDES)];
+    let found = [examples(help.text()), examples(GUIDES)];
     assert!(found.iter().all(|examples| !examples.is_empty()), "{found:?}");
     for (number, example) in found.iter().flatten().collect::<BTreeSet<_>>().into_iter().enumerate() {
         let (resolved, mut pairs) = (resolve(&lab, &format!("b{number}"), &contents, example, 3), Vec::new());
@@ -126,6 +122,10 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
             }
         }
         assert_same_items(&lab, &pairs);
+        script(&lab, &format!(r#"race r{number} '["milk","milk","tea"]' '["milk","jam","milk"]'"#));
+        let merged =
+            ctl(&lab, 0, &format!("conflict resolve r{number} {example} && dynamo-ctl get r{number}"));
+        assert_eq!(merged.text(), r#"["jam","milk","milk","tea"]"#, "{example}");
     }
     ctl(&lab, 0, "put text eggs && dynamo-ctl put text '[1]'");
     ctl(&lab, 9, r#"conflict resolve text --with "jq -cjs 'map(.json // []) | add | unique'""#);
