@@ -165,11 +165,7 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
             let validity = view.validity(row).max(*validity);
             cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us: cx.disk_us });
         }
-        (ReplicaStep::Store { to, row, .. }, Outcome::Lane(write_result)) => {
-            if view.members.is_remote(*to) {
-                let (partition, node) = (view.partition_of(row), cx.me.node);
-                cx.measure(Measure::Served { kind: Kind::Put, partition, node, after_us: cx.disk_us.into() });
-            }
+        (ReplicaStep::Store { .. }, Outcome::Lane(write_result)) => {
             cx.counters.lww_losses += write_result.losses.lww;
             cx.counters.superseded_overflow += write_result.losses.superseded_overflow;
         }
@@ -178,8 +174,18 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
 }
 
 /// Acknowledges a write once it is durable.
-pub(crate) fn synced(cx: &mut Context<'_>, step: &ReplicaStep, durability: Durability) {
-    if let &ReplicaStep::Store { to, op, fallback_for, outranked_by, .. } = step {
+pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, durability: Durability) {
+    if let &ReplicaStep::Store { to, op, ref row, fallback_for, outranked_by } = step {
+        // It is measured here because a store need not report an uneventful merge as applied.
+        if view.members.is_remote(to) {
+            let partition = view.partition_of(row);
+            cx.measure(Measure::Served {
+                kind: Kind::Put,
+                partition,
+                node: cx.me.node,
+                after_us: cx.disk_us.into(),
+            });
+        }
         cx.send(to, Body::Stored { op, fallback_for, durability, outranked_by, disk_us: cx.disk_us });
     }
 }

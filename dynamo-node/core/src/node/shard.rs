@@ -251,7 +251,7 @@ impl ShardScope<'_> {
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
             (Some(Pending::Acceptor(step)), Some(view)) => replica::acceptor::synced(cx, view, *step),
-            (Some(Pending::Replica(step)), Some(_)) => replica::synced(cx, &step, durability),
+            (Some(Pending::Replica(step)), Some(view)) => replica::synced(cx, view, &step, durability),
             _ => {}
         });
     }
