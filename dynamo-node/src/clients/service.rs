@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use shared::error::ErrorCode;
-use shared::wire::service::{Outcomes, ServiceReport, TARGET_US};
+use shared::wire::service::{Outcomes, PRESENT_SECONDS, ServiceReport, TARGET_US};
 use shared::wire::telemetry::Resolution;
 
 use super::window::Moment;
@@ -79,11 +79,17 @@ impl ServiceLog {
     }
 
     fn sum(&self, seconds: u32, now: Moment) -> ServiceReport {
-        let from = (now.uptime_ms / 1_000).saturating_sub(seconds.into());
+        let second = now.uptime_ms / 1_000;
+        let from = second.saturating_sub(seconds.into());
+        let present = second.saturating_sub(PRESENT_SECONDS.into())..second;
         let newest_first = self.slots.iter().rev().chain(self.older.iter().rev());
         let mut sum = ServiceReport::default();
         for (at, counts) in newest_first.take_while(|(at, _)| *at >= from) {
             sum.absorb(counts);
+            if present.contains(at) {
+                sum.present_reads.absorb(&counts.reads);
+                sum.present_writes.absorb(&counts.writes);
+            }
             let troubles =
                 counts.reads.missed() + counts.writes.missed() + counts.stalls + counts.refused_connections;
             if troubles > 0 {
@@ -155,6 +161,7 @@ mod tests {
         }
         let sum = |seconds| log.sum(seconds, at(30_000));
         assert_eq!(sum(10).writes, Outcomes { timely: 10, late: 0, failed: 0 });
+        assert_eq!(sum(10).present_writes.timely, 5);
         assert_eq!(sum(10).calm_ms, None);
         assert_eq!(sum(60).calm_ms, Some(30_000));
         assert_eq!(sum(3_600).writes.timely, 3_600);

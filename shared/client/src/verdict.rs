@@ -9,6 +9,9 @@ use shared::wire::service::{Outcomes, ServiceReport, TARGET_US};
 /// One request in this many may miss the target.
 const ONE_MISS_IN: u64 = 1_000;
 
+/// Trouble is over after this long without a miss or a stall.
+pub const CALM_MS: u64 = 10_000;
+
 /// The verdict in one word, from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -118,8 +121,18 @@ impl Verdict {
     }
 
     /// For example `99.97% within 300 ms`.
-    pub fn share(&self) -> Option<String> {
+    fn share(&self) -> Option<String> {
         Some(format!("{} within {} ms", self.percent()?, TARGET_US / 1_000))
+    }
+
+    /// The share, with what the worst doubt leaves of its meaning.
+    pub fn qualified_share(&self) -> Option<String> {
+        let qualifier = match self.doubts.first().map(|doubt| doubt.reason) {
+            None => "",
+            Some(Reason::Silent) => "elsewhere ",
+            Some(Reason::Stalled | Reason::RefusedConnections) => "at most ",
+        };
+        Some(format!("{qualifier}{}", self.share()?))
     }
 
     /// The worst doubt, as `node-3 stalled` or `2 nodes not reporting`.
@@ -147,10 +160,10 @@ impl Serialize for Verdict {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.doubt(), self.share()) {
+        match (self.doubt(), self.qualified_share()) {
             (None, None) => f.write_str("no requests"),
             (None, Some(text)) | (Some(text), None) => f.write_str(&text),
-            (Some(doubt), Some(share)) => write!(f, "{doubt}; at most {share}"),
+            (Some(doubt), Some(share)) => write!(f, "{doubt}; {share}"),
         }
     }
 }

@@ -13,6 +13,9 @@ pub const TARGET_US: u64 = 300_000;
 /// The period that `dynamo-top` and `doctor` judge.
 pub const WINDOW_SECONDS: u32 = 60;
 
+/// The period of current rates.
+pub const PRESENT_SECONDS: u32 = 5;
+
 /// Requests by how they ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcomes {
@@ -67,6 +70,10 @@ pub struct ServiceReport {
     pub refused_connections: u64,
     /// The time since the last miss, stall or refused connection in the period.
     pub calm_ms: Option<u64>,
+    /// The reads of the last [`PRESENT_SECONDS`] whole seconds.
+    pub present_reads: Outcomes,
+    /// The writes of those seconds.
+    pub present_writes: Outcomes,
 }
 
 impl ServiceReport {
@@ -90,6 +97,8 @@ impl ServiceReport {
     pub fn absorb(&mut self, other: &Self) {
         self.reads.absorb(&other.reads);
         self.writes.absorb(&other.writes);
+        self.present_reads.absorb(&other.present_reads);
+        self.present_writes.absorb(&other.present_writes);
         self.stalls = self.stalls.saturating_add(other.stalls);
         self.refused_connections = self.refused_connections.saturating_add(other.refused_connections);
         self.calm_ms = self.calm_ms.into_iter().chain(other.calm_ms).min();

@@ -7,10 +7,12 @@ use std::collections::BTreeMap;
 
 use clap::ValueEnum;
 use dynamo_client::census;
+use dynamo_client::verdict::{Reason, Verdicts};
 use dynamo_client::zones::{Observation, Topology};
 use futures_util::future::join_all;
 use shared::quorum::Quorum;
 use shared::wire::node::NodeReport;
+use shared::wire::service::ServiceReport;
 use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
 use crate::prelude::*;
@@ -23,6 +25,9 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 const FINE_RETENTION: Duration = Duration::from_mins(15);
 
 /// Show latency percentiles by rank and replica, and a heat map.
+///
+/// The first lines give the share of writes and of reads that succeeded within 300 ms, as in dynamo-top, whose
+/// period is --since 1m. It is counted at the node that the client called, and failures and refusals are misses.
 ///
 /// Times are measured at the coordinator, from the start of the request. Rank 1 is the first replica to
 /// respond; the rank marked `quorum` completes a request at the cluster's default R or W. DECIDED shows how
@@ -65,6 +70,7 @@ struct History {
     nodes: Vec<(NodeView, Vec<Sample>)>,
     names: BTreeMap<NodeId, String>,
     topology: Topology,
+    verdicts: Verdicts,
 }
 
 impl Subcommand for Latency {
@@ -102,13 +108,30 @@ impl Subcommand for Latency {
         let names = members.view.nodes.iter().map(|node| (node.node, node.name.to_string())).collect();
         let quorum = members.view.quorum;
         let topology = topology(&members, histories.iter().map(|(node, _)| node)).await;
-        let history = History { quorum, from_ms, to_ms, resolution, nodes: histories, names, topology };
+        let mut verdicts = verdicts(&members, &histories, self.since).await;
+        silent.iter().for_each(|(name, _)| verdicts.doubt(name, Reason::Silent));
+        // The heat maps begin with the first sample, so that the time before the nodes started is no gap.
+        let first_ms = histories.iter().filter_map(|(_, samples)| Some(samples.first()?.wall_ms)).min();
+        let from_ms = first_ms.map_or(from_ms, |first_ms| first_ms.clamp(from_ms, to_ms));
+        let history =
+            History { quorum, from_ms, to_ms, resolution, nodes: histories, names, topology, verdicts };
         report::print(&mut app.output, &history, self.by, &silent)?;
         let Some((first, problem)) = silent.first() else { return Ok(Exit::Ok) };
         let error = format!("latency data from {first} is missing");
         let missing = Problem::new(Exit::Partly, "members-missing", error).because(problem.why());
         Err(missing.with_hint("run `dynamo-ctl status` to see which nodes are down").into())
     }
+}
+
+/// A node of an older release is judged by its samples.
+async fn verdicts(members: &Members, histories: &[(NodeView, Vec<Sample>)], since: Duration) -> Verdicts {
+    let query = Query::Service { seconds: since.as_secs().try_into().unwrap_or(u32::MAX) };
+    let asked = histories.iter().map(|(node, _)| members.observer().fetch(node.address, &query));
+    let mut verdicts = Verdicts::default();
+    for ((node, samples), report) in histories.iter().zip(join_all(asked).await) {
+        verdicts.add(node.name.as_str(), &report.unwrap_or_else(|_| ServiceReport::of_samples(samples)));
+    }
+    verdicts
 }
 
 /// The distances between zones, as these coordinators measure them.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_client::verdict::{Standing, Verdicts};
 use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
 use super::heat::{HeatMap, heat};
@@ -28,6 +29,8 @@ struct LatencyHead {
     /// Members that did not respond.
     silent: Vec<String>,
     heat: HeatMaps,
+    /// How many requests succeeded within 300 ms.
+    verdict: Verdicts,
 }
 
 #[derive(Debug, Serialize)]
@@ -116,6 +119,13 @@ pub(super) fn print(
         put: heat(history, |sample| &sample.puts, width),
     };
     let mut lines = vec![history.describe()];
+    for (name, verdict) in [("writes", &history.verdicts.writes), ("reads", &history.verdicts.reads)] {
+        match verdict.standing() {
+            Standing::Idle => {}
+            Standing::Met => lines.push(format!("{name}: {verdict}")),
+            Standing::Uncertain | Standing::Missed => lines.push(format!("! {name}: {verdict}")),
+        }
+    }
     lines.extend(silent.iter().map(|(name, _)| format!("! {name} is unreachable")));
     lines.extend(operations.iter().filter_map(|operation| describe(operation, &items)));
     if items.iter().all(|row| row.count == 0) {
@@ -136,6 +146,7 @@ pub(super) fn print(
         coordinators: history.nodes.iter().map(|(node, _)| node.name.to_string()).collect(),
         silent: silent.iter().map(|(name, _)| name.clone()).collect(),
         heat: heats,
+        verdict: history.verdicts.clone(),
     };
     Ok(output.document_with_footer(&Document { kind: "latency", head, lines, items }, &below)?)
 }
@@ -302,6 +313,7 @@ pub(super) mod tests {
             ],
             names: view.nodes.iter().map(|node| (node.node, node.name.to_string())).collect(),
             topology: Topology::default(),
+            verdicts: Verdicts::default(),
         }
     }
 

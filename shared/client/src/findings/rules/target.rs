@@ -1,13 +1,11 @@
 //! Reports the verdict of `dynamo-top`: whether 99.9% of the last minute's requests succeeded within 300 ms.
 
+use shared::wire::cluster::Status;
 use shared::wire::service::{ServiceReport, TARGET_US, WINDOW_SECONDS};
 
 use super::slow_clients::ROUND_TRIPS;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Severity};
-use crate::verdict::{Reason, Standing, Verdict, Verdicts};
-
-/// The finding is over after this long without a miss or a stall.
-const CALM_MS: u64 = 10_000;
+use crate::verdict::{CALM_MS, Reason, Standing, Verdict, Verdicts};
 
 /// Must run after the checks of errors and of the alert threshold, to which it adds its figures.
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
@@ -19,6 +17,9 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         verdicts.add(node.name.as_str(), &report);
         all.absorb(&report);
         stalls = stalls.max(report.stalls);
+    }
+    for node in snapshot.nodes.iter().filter(|node| node.observed.is_err() && node.status != Status::Lost) {
+        verdicts.doubt(node.name.as_str(), Reason::Silent);
     }
     let Some(calm_ms) = all.calm_ms else { return };
     let criteria = &snapshot.criteria;
