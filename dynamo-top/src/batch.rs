@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use dynamo_client::shell::printable;
+use dynamo_client::verdict::Standing;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::Value;
@@ -278,6 +279,13 @@ impl Batch {
         let pane = self.options.pane;
         if pane == Pane::Overview {
             text.extend(model.findings.iter().map(sheet::finding));
+        }
+        if matches!(pane, Pane::Overview | Pane::Latency) {
+            for (name, verdict) in [("writes", &model.writes.verdict), ("reads", &model.reads.verdict)] {
+                if verdict.standing() > Standing::Met {
+                    text.extend([format!("! {name}: {verdict}\n")]);
+                }
+            }
         }
         if let (Pane::Overview | Pane::Latency, Some(stats)) = (pane, &model.conditional) {
             text.extend(["conditional writes: ", &conditional::lines(stats).join(" "), "\n"]);

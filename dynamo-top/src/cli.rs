@@ -31,7 +31,7 @@ pub struct Cli {
     #[arg(short, long, value_name = "SECS", default_value = "1", value_parser = interval)]
     pub delay: Duration,
 
-    /// Alert threshold for p99 latency in milliseconds, for the charts and the `objective` finding [default: that finding's
+    /// Alert threshold for p99 latency in milliseconds, for the heat maps and the `objective` finding [default: that finding's
     /// threshold]
     #[arg(long, value_name = "MS", value_parser = milliseconds)]
     pub objective: Option<Duration>,

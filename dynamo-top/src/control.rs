@@ -121,11 +121,6 @@ impl Ui {
 
     /// Records the layout of the frame just drawn.
     pub fn after_draw(&mut self, hits: &Hits<Target>) {
-        let strip = hits.targets().find_map(|target| match target {
-            Target::Strip(layout) => Some(layout.step()),
-            _ => None,
-        });
-        self.strip_step = strip.unwrap_or(self.strip_step);
         let headings = hits.targets().filter_map(|target| match target {
             Target::Heading(column) => Some(*column),
             _ => None,
@@ -165,11 +160,15 @@ impl Ui {
     /// Moves the focused pane's cursor by `down` rows and `right` columns.
     fn move_cursor(&mut self, model: &Model, down: i64, right: i64) {
         match self.focused() {
-            Pane::Ring => {
-                let step = i64::try_from(self.strip_step).unwrap_or(1);
-                let by = down.saturating_mul(step).saturating_add(right);
+            Pane::Ring if down == 0 => {
                 let at = self.range.unwrap_or(model.ring.cursor.into());
-                self.range = Some(offset_clamped(at, by, model.ring.ranges.len()));
+                self.range = Some(offset_clamped(at, right, model.ring.ranges.len()));
+            }
+            Pane::Ring => {
+                let busiest = &model.ring.busiest;
+                let rank = busiest.iter().position(|busy| busy.range == model.ring.cursor);
+                let next = rank.map_or(0, |rank| offset_clamped(rank, down, busiest.len()));
+                self.range = busiest.get(next).map(|busy| busy.range.into()).or(self.range);
             }
             Pane::Nodes | Pane::Overview => {
                 let rows = view::nodes::ordered(model, self);
@@ -177,6 +176,8 @@ impl Ui {
                 let next = at.map_or(0, |at| offset_clamped(at, down, rows.len()));
                 self.node = rows.get(next).map(|row| row.address.clone());
             }
+            // The lines of the overview have no cursor.
+            Pane::Latency if self.pane == Pane::Overview => {}
             Pane::Latency => {
                 // Bound by a typical screen height. The heat map clamps to its actual height.
                 let up = -down;
@@ -205,6 +206,8 @@ impl Ui {
         } else if self.pane != Pane::Overview {
             self.close();
         } else {
+            // The ring stops highlighting the node, and a frozen display resumes.
+            self.node = None;
             return false;
         }
         true
@@ -311,14 +314,8 @@ impl App {
         self.handle_prompt(kind, outcome, model)
     }
 
-    /// Handles a click. `at` is the column and row within the target, and `screen` the absolute position.
-    pub fn click(
-        &mut self,
-        target: &Target,
-        at: (u16, u16),
-        screen: (u16, u16),
-        model: &Model,
-    ) -> Option<Effect> {
+    /// Handles a click at a column and row of the screen.
+    pub fn click(&mut self, target: &Target, screen: (u16, u16), model: &Model) -> Option<Effect> {
         match target {
             Target::Pane(pane) if self.ui.pane == Pane::Overview => match pane {
                 Pane::Ring | Pane::Nodes | Pane::Latency => self.ui.focus = *pane,
@@ -331,15 +328,18 @@ impl App {
             }
             Target::Heading(column) => self.ui.sort_by(*column),
             Target::Key(action) => return self.act(*action, model),
-            Target::Strip(layout) => {
+            Target::Ring(placement) => {
                 self.ui.focus = Pane::Ring;
-                if let Some(ranges) = layout.at(at.0, at.1) {
-                    // A cell that holds several ranges shows the busiest.
-                    let load = |range: &usize| {
-                        model.ring.ranges.get(*range).and_then(|cell| cell.ops_per_s).unwrap_or(0.0)
-                    };
-                    self.ui.range = ranges.max_by(|a, b| load(a).total_cmp(&load(b)));
-                }
+                // A cell that holds several ranges shows the busiest.
+                let load = |range: &usize| {
+                    model.ring.ranges.get(*range).and_then(|cell| cell.ops_per_s).unwrap_or(0.0)
+                };
+                let ranges = placement.at(screen.into(), model.ring.ranges.len());
+                self.ui.range = ranges.max_by(|a, b| load(a).total_cmp(&load(b)));
+            }
+            Target::Range(range) => {
+                self.ui.focus = Pane::Ring;
+                self.ui.range = Some((*range).into());
             }
             Target::Heat { plan, unknown } => {
                 self.ui.focus = Pane::Latency;

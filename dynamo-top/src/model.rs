@@ -21,6 +21,7 @@ pub mod range_detail;
 pub mod ring;
 pub mod scene;
 pub mod slow_log;
+pub mod verdict;
 pub mod zones;
 
 use dynamo_client::zones::Topology;
@@ -101,6 +102,7 @@ impl Model {
     }
 
     fn from_scene(scene: &Scene<'_>) -> Self {
+        let verdicts = verdict::of(scene);
         let nodes = Nodes::of(scene);
         let ring = Ring::of(scene);
         let topology = zones::of(scene);
@@ -124,8 +126,8 @@ impl Model {
             is_judged,
             ring,
             nodes,
-            reads: Latency::of(scene, OpKind::Reads),
-            writes: Latency::of(scene, OpKind::Writes),
+            reads: Latency::of(scene, OpKind::Reads, verdicts.reads),
+            writes: Latency::of(scene, OpKind::Writes, verdicts.writes),
             matrix: if scene.shows(Pane::Matrix) { Matrix::of(scene, &topology) } else { Matrix::default() },
             topology,
             moves: Moves::of(scene),

@@ -181,8 +181,8 @@ impl Dashboard {
     fn mouse(&mut self, mouse: MouseEvent, drawn: &LastFrame) -> Option<Effect> {
         match mouse.kind {
             MouseEventKind::Down(MouseButton::Left) => {
-                let (target, at) = drawn.hits.at(mouse.column, mouse.row)?;
-                self.app.click(target, at, (mouse.column, mouse.row), &drawn.model)
+                let target = drawn.hits.at(mouse.column, mouse.row)?;
+                self.app.click(target, (mouse.column, mouse.row), &drawn.model)
             }
             MouseEventKind::ScrollUp => self.app.act(Action::Up, &drawn.model),
             MouseEventKind::ScrollDown => self.app.act(Action::Down, &drawn.model),

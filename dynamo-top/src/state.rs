@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod conflicts;
 pub mod diagnostics;
 pub mod event_log;
+pub mod failures;
 pub mod history;
 pub mod node;
 pub mod replica_stats;

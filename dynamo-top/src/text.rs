@@ -24,6 +24,26 @@ pub fn amount(amount: Option<f64>) -> String {
     format!("{amount:.digits$}{unit}")
 }
 
+/// A rate in full up to a million: `0.4`, `7`, `4,210`, `1.2M`.
+pub fn rate(rate: Option<f64>) -> String {
+    let Some(rate) = rate.filter(|rate| (999.5..999_999.5).contains(rate)) else { return amount(rate) };
+    let mut digits = format!("{rate:.0}");
+    digits.insert(digits.len() - 3, ',');
+    digits
+}
+
+/// A count and its noun: `1 range`, `7 ranges`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// An axis label for a latency that is a round number: `0.1 ms`, `300 ms`, `1 s`.
+pub fn round_latency(us: f64) -> String {
+    let (number, unit) = if us < 999_500.0 { (us / 1e3, "ms") } else { (us / 1e6, "s") };
+    let digits = format!("{number:.3}");
+    format!("{} {unit}", digits.trim_end_matches('0').trim_end_matches('.'))
+}
+
 /// Like [`amount`], for an integer.
 #[expect(clippy::cast_precision_loss, reason = "three digits are shown")]
 pub fn count(number: Option<u64>) -> String {

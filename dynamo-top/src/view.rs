@@ -22,7 +22,6 @@ pub mod overview;
 pub mod range_detail;
 pub mod ring;
 pub mod slow_log;
-pub mod tabs;
 pub mod value;
 pub mod zones;
 
@@ -74,6 +73,7 @@ pub fn draw(
         zone: &settings.zone,
         ctl: &settings.ctl,
         command: &command,
+        has_shown_command: false,
         skin: ui.skin,
         buf,
         hits: &mut hits,
@@ -82,9 +82,7 @@ pub fn draw(
     let has_status_line = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
     let footer = u16::from(has_status_line || area.height >= HEIGHT_WITH_FOOTER);
     let body = head::draw(&mut canvas, Rect { height: area.height - footer, ..area });
-    let (body, tab_bar) = canvas::split(body, body.height.saturating_sub(tabs::fits(area).into()));
     pane(&mut canvas, body, ui.pane);
-    tabs::draw(&mut canvas, keymap, tab_bar);
     if canvas.ui.shows_help {
         help::draw(&mut canvas, keymap, Rect { height: area.height - footer, ..area });
     }

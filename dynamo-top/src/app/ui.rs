@@ -19,7 +19,7 @@ pub struct Ui {
     pub focus: Pane,
     /// Selects reads or writes in panes that show only one of them.
     pub kind: OpKind,
-    /// Whether ranges are shaded by bytes, not by operations.
+    /// Whether the ring shows bytes, not operations.
     pub by_bytes: bool,
     pub shows_help: bool,
     /// The scroll offset of the help, in lines.
@@ -41,7 +41,7 @@ pub struct Ui {
     pub columns: Vec<usize>,
     /// The address of the selected node.
     pub node: Option<String>,
-    /// The range under the cursor; `None` follows the hottest.
+    /// The range under the cursor; `None` follows the busiest.
     pub range: Option<usize>,
     /// The heat map row under the cursor, counted from the bottom; `None` hides the cursor.
     pub row: Option<u16>,
@@ -54,8 +54,6 @@ pub struct Ui {
     pub message: Option<String>,
     /// The open input prompt.
     pub prompt: Option<Prompt>,
-    /// The ranges that a vertical cursor step skips on the ring strip, as of the last frame.
-    pub strip_step: usize,
 }
 
 impl Ui {
@@ -83,7 +81,6 @@ impl Ui {
             skin,
             message: None,
             prompt: None,
-            strip_step: 64,
         }
     }
 

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use shared::wire::operation::OperationState;
+use shared::wire::service::{Outcomes, PRESENT_SECONDS};
 use shared::wire::telemetry::StateSample;
 
 use crate::model::nodes::Nodes;
@@ -65,8 +66,10 @@ impl Headline {
         let map = scene.app.state.latest.map.as_ref();
         let newest = |version: fn(&StateSample) -> u64| scene.states().map(version).max();
         let count = |wanted| nodes.rows.iter().filter(|row| row.freshness == Some(wanted)).count();
-        let failed = scene
-            .rate(|sample| sample.gets.count() - sample.gets.done + (sample.puts.count() - sample.puts.done));
+        // Coordinators never see a request that is refused on arrival, so their rates are only the fallback.
+        let service = scene.live_service();
+        let arrived = |outcomes: Outcomes| per_second(outcomes.count(), PRESENT_SECONDS);
+        let live = nodes.rows.iter().filter(|row| row.silent_ms.is_none());
         // Fall back to the last cluster view if there are no samples for this time.
         let viewed = scene.cluster.as_ref();
         let mut operations = viewed.iter().flat_map(|view| &view.operations);
@@ -94,10 +97,13 @@ impl Headline {
             up: count(Freshness::Live),
             stale: count(Freshness::Stale),
             down: count(Freshness::Down),
-            gets_per_s: scene.rate(|sample| sample.gets.count()),
-            puts_per_s: scene.rate(|sample| sample.puts.count()),
-            failures_per_s: failed
-                .map(|failed| failed + per_second(scene.rates.rejected.values().sum(), 1_000)),
+            gets_per_s: service
+                .map(|it| arrived(it.present_reads))
+                .or(scene.rate(|sample| sample.gets.count())),
+            puts_per_s: service
+                .map(|it| arrived(it.present_writes))
+                .or(scene.rate(|sample| sample.puts.count())),
+            failures_per_s: live.filter_map(|row| row.failures_per_s).reduce(|sum, rate| sum + rate),
             baseline_ms: scene.app.baseline.as_ref().map(|baseline| baseline.end_ms),
             cost: scene.app.cost,
         }

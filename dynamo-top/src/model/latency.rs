@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use dynamo_client::verdict::Verdict;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::wire::telemetry::{Histogram, OperationSample};
@@ -54,6 +55,11 @@ pub struct Latency {
     pub ranks: Vec<Rank>,
     /// Per-replica statistics, sorted by quorums completed, highest first.
     pub replicas: Vec<Replica>,
+    /// Covers the last minute, however far the time axis is zoomed out.
+    pub verdict: Verdict,
+    /// Whether any request failed, for each axis column.
+    #[serde(skip)]
+    pub failures: Vec<bool>,
 }
 
 /// Acknowledgements of one rank.
@@ -84,7 +90,7 @@ pub struct Replica {
 }
 
 impl Latency {
-    pub fn of(scene: &Scene<'_>, kind: OpKind) -> Self {
+    pub fn of(scene: &Scene<'_>, kind: OpKind, verdict: Verdict) -> Self {
         let digest = |column: &Column<'_>| kind.pick(&column.slot.reads, &column.slot.writes).digest.clone();
         let columns: Vec<_> = scene.columns.iter().map(|column| column.as_ref().map(digest)).collect();
         let all = Digest::sum(columns.iter().flatten());
@@ -102,6 +108,13 @@ impl Latency {
             Scale::over(low.min(limit_us), top)
         });
         let acks = kind.of(&scene.acks);
+        let has_failures = |(position, column): (usize, &Option<Column<'_>>)| {
+            let coordinated =
+                column.as_ref().map(|it| kind.pick(it.slot.reads.failed, it.slot.writes.failed));
+            let from_ms = scene.axis.start_of(position);
+            let reported = &scene.app.state.reports.failures;
+            coordinated > Some(0) || reported.any_between(kind, from_ms, from_ms + scene.axis.step_ms)
+        };
         Self {
             kind,
             done_per_s: rate(|operations| operations.done),
@@ -122,6 +135,8 @@ impl Latency {
                 .or(*kind.of(&scene.app.scales)),
             ranks: ranks(scene, kind, acks),
             replicas: replicas(scene, kind, acks),
+            verdict,
+            failures: scene.columns.iter().enumerate().map(has_failures).collect(),
         }
     }
 }
@@ -159,7 +174,7 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
         .map(|(node, (answers_per_s, decided))| {
             let decides_share = share(decided, all);
             let is_needed = scene.is_complete() || is_bottleneck(decides_share, nodes);
-            let times = is_needed.then(|| scene.moment.latencies_of(node, kind));
+            let times = is_needed.then(|| scene.moment.latencies_of(node, &[kind]));
             let quantile_us = |ppm| times.as_ref()?.quantile_us(ppm);
             let replica = Replica {
                 name: scene.name(node),

@@ -5,9 +5,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use dynamo_client::observe::Source;
+use dynamo_client::verdict::CALM_MS;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::wire::cluster::{NodeView, Status};
+use shared::wire::service::PRESENT_SECONDS;
 use shared::wire::status::Liveness;
 use shared::wire::telemetry::Sample;
 
@@ -15,8 +17,10 @@ use crate::model::latency::share;
 use crate::model::maintenance::natural;
 use crate::model::scene::{Scene, per_second};
 use crate::state::clock::Mode;
+use crate::state::history::Column;
 use crate::state::node::NodeState;
 use crate::stats::freshness::Freshness;
+use crate::stats::op_kind::OpKind;
 
 /// The data of the nodes pane.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -43,7 +47,7 @@ pub struct NodeRow {
     pub freshness: Option<Freshness>,
     /// Whether it responds to dynamo-top but no other member can reach it.
     pub is_cut_off: bool,
-    /// Whether a finding reports it as slow.
+    /// Whether a finding reports it as slow, or it has just kept clients waiting in a stall.
     #[serde(skip)]
     pub is_slow: bool,
     /// The time since its last sample, unless it is live.
@@ -106,7 +110,9 @@ pub struct NodeRow {
     pub program: Option<String>,
     pub baseline_ops_per_s: Option<f64>,
     pub baseline_write_p99_us: Option<u64>,
-    /// Requests per second in each axis column; `None` for a gap.
+    /// Covers its responses as a replica.
+    pub reply_p99_us: Option<u64>,
+    /// `served_per_s` in each axis column of the percentile window; `None` for a gap.
     #[serde(skip)]
     pub series: Vec<Option<f64>>,
 }
@@ -264,6 +270,15 @@ impl NodeRow {
             row.disk_read_bytes_per_s = process.disk_read_bytes;
             row.disk_write_bytes_per_s = process.disk_write_bytes;
         }
+        if let Some(service) = scene.service(address).filter(|_| sample.is_some()) {
+            let is_recent = service.calm_ms.is_some_and(|calm_ms| calm_ms < CALM_MS);
+            row.is_slow |= is_recent && service.stalls > 0 && service.has_clients();
+            let rejected = per_second(scene.rates.rejected.get(&address).copied().unwrap_or(0), 1_000);
+            let failed =
+                per_second(service.present_reads.failed + service.present_writes.failed, PRESENT_SECONDS);
+            // They overlap. Only the former has invalid commands, and only the latter has refusals for lack of a quorum.
+            row.failures_per_s = Some(rejected.max(failed));
+        }
         row.uptime_ms = scene.status(address).filter(|_| sample.is_some()).map(|status| status.uptime_ms);
         row.program = latest.last_status().map(|status| status.whoami.program.clone());
         let baseline = scene.app.baseline.as_ref().and_then(|baseline| baseline.node(&row.name));
@@ -288,6 +303,8 @@ impl NodeRow {
             view.zip(partitions).map(|(view, all)| share(view.ideal_millireplicas, all * 1_000));
         self.load_share = work.load_share(scene, node);
         self.served_per_s = work.answers.get(&node).copied().or(sample.map(|_| 0.0));
+        let replies = scene.moment.latencies_of(node, &[OpKind::Reads, OpKind::Writes]);
+        self.reply_p99_us = replies.quantile_us(990_000);
         self.decides_share = work.decides_share(node);
         self.hinted =
             (!scene.moment.samples.is_empty()).then(|| work.hinted.get(&node).copied().unwrap_or(0));
@@ -319,10 +336,11 @@ impl NodeRow {
 
     fn fill_series(&mut self, scene: &Scene<'_>, node: NodeId) {
         let Some(index) = scene.app.state.history.index_of(node) else { return };
-        let of_column = |column: &Option<crate::state::history::Column<'_>>| {
-            column.as_ref()?.slot.cell_of(index).map(crate::state::history::NodeCell::ops_per_s)
-        };
-        self.series = scene.columns.iter().map(of_column).collect();
+        let rate = |column: &Column<'_>| share(column.slot.served.get(index), 1) / column.seconds.max(1.0);
+        // The newest column lacks the coordinators that have yet to report it.
+        let complete = scene.columns.iter().take(scene.columns.len().saturating_sub(1));
+        self.series =
+            complete.skip(scene.axis.window_start()).map(|column| column.as_ref().map(rate)).collect();
     }
 }
 

@@ -40,6 +40,6 @@ impl RangeDetail {
             }
         };
         let partitions = scene.app.state.latest.map.iter().flat_map(|map| ring::partitions(map, range));
-        Self { range, partitions: partitions.map(row).collect(), keys: ring::keys(scene, Some(range)) }
+        Self { range, partitions: partitions.map(row).collect(), keys: ring::keys(scene, range) }
     }
 }

@@ -1,6 +1,9 @@
 //! The token space as 256 equal ranges, each with its load, replicas and status.
 
+mod noise;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
 use dynamo_client::findings::Criteria;
 use dynamo_client::health::Quorums;
@@ -16,6 +19,12 @@ use crate::text;
 
 /// The number of hot keys shown.
 const KEYS_MAX: usize = 20;
+
+/// The number of ranges that are ranked.
+const BUSIEST_MAX: usize = 32;
+
+/// A range with this multiple of the mean load stands out.
+const SPIKE_FACTOR: f64 = 3.0;
 
 /// The data of the ring pane.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -39,6 +48,27 @@ pub struct Ring {
     pub partitions_short_of_owners: usize,
     /// Whether ownership at the displayed time is known. If not, current owners are shown.
     pub is_known: bool,
+    /// The ranges with the most requests, busiest first.
+    pub busiest: Vec<BusyRange>,
+    /// Whether every range with siblings has its mark. If not, their number is a lower bound.
+    pub knows_all_siblings: bool,
+}
+
+/// One of the ranges with the most requests.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct BusyRange {
+    pub range: u8,
+    /// Of all requests.
+    pub share: f64,
+    pub ops_per_s: f64,
+    /// Whether it has several times the mean load, beyond what chance explains.
+    pub is_spike: bool,
+    /// `BUCKET/KEY`, if any node reports a key of this range among its hottest.
+    pub hottest_key: Option<String>,
+    /// That key's share of the range's requests.
+    pub hottest_key_share: Option<f64>,
+    /// In preference order.
+    pub owners: Vec<String>,
 }
 
 /// One token range. If it spans several partitions, owners and status are those of the least healthy,
@@ -55,9 +85,18 @@ pub struct RangeCell {
     pub stored_bytes: Option<u64>,
     /// The request rate in the baseline.
     pub baseline_per_s: Option<f64>,
-    /// In preference order. Interactive mode fills this only for hot ranges and the selected one.
+    /// In preference order. Interactive mode fills this only for the range under the cursor.
     pub owners: Vec<String>,
     pub mark: Option<Mark>,
+    /// The load to draw, without sampling noise: requests per second, or bytes if the user asks for them.
+    #[serde(skip)]
+    pub drawn_per_s: f64,
+    /// Whether that load stands out.
+    #[serde(skip)]
+    pub is_spike: bool,
+    /// Whether the selected node has a replica in it.
+    #[serde(skip)]
+    pub is_on_selected_node: bool,
 }
 
 /// The status marker of a range, most severe first.
@@ -125,70 +164,127 @@ struct Load {
     stored_bytes: u64,
 }
 
+impl Load {
+    fn ops_per_s(&self) -> f64 {
+        self.gets_per_s + self.puts_per_s
+    }
+}
+
 impl Ring {
     pub fn of(scene: &Scene<'_>) -> Self {
         let loads = loads(scene);
         let has_samples = scene.live().next().is_some();
         let baseline = scene.app.baseline.as_ref();
-        let copies = |range| {
-            let first = scene.app.state.latest.map.as_ref().and_then(|map| partitions(map, range).next());
-            first.map_or(1, |partition| scene.owners(partition).len().max(1) as u64)
-        };
+        let overlapping =
+            |range| scene.app.state.latest.map.iter().flat_map(move |map| partitions(map, range));
+        let copies =
+            |range| overlapping(range).next().map_or(1, |first| scene.owners(first).len().max(1) as u64);
         let marks = marks(scene);
         let count = |wanted| marks.iter().filter(|mark| **mark == Some(wanted)).count();
-        let hottest_keys = keys(scene, None);
+        let all_keys = merged_keys(scene);
+        let hottest_key =
+            |range| all_keys.iter().find(|key| range_of(key.token) == range).map(|key| shown(scene, key));
         let owners = |range| {
             let worst = worst(scene, &marks, range);
-            let hottest = hottest_keys.iter().find(|key| key.range == range).and_then(|key| key.partition);
             let shown = worst
                 .filter(|&worst| mark_of(&marks, worst).is_some())
-                .or(hottest.map(PartitionId))
+                .or_else(|| hottest_key(range)?.partition.map(PartitionId))
                 .or(worst);
             shown.map(|shown| scene.names(scene.owners(shown))).unwrap_or_default()
         };
         let hot = hot_ranges(&loads, &scene.app.settings.thresholds, owners);
+        let rates: Vec<f64> = loads.iter().map(Load::ops_per_s).collect();
+        let seconds = scene.live().map(|sample| sample.seconds).max().unwrap_or(1);
+        let smoothed = noise::smooth(&rates, seconds.into());
+        let busiest = busiest(&rates, &smoothed, hottest_key, owners);
         let selected = scene.app.ui.range.and_then(|range| u8::try_from(range).ok());
-        let cursor = selected.or(hot.first().map(|hot| hot.range)).unwrap_or(0);
-        let rate = |load: &Load| load.gets_per_s + load.puts_per_s;
-        let busiest = (0..=u8::MAX)
-            .zip(&loads)
-            .max_by(|one, other| rate(one.1).total_cmp(&rate(other.1)))
-            .map(|(range, _)| range);
-        let needs_owners = |range| {
-            scene.is_complete()
-                || range == cursor
-                || Some(range) == busiest
-                || hot.iter().any(|hot| hot.range == range)
+        let cursor = selected.or(busiest.first().map(|busy| busy.range)).unwrap_or(0);
+        let drawn = if scene.app.ui.by_bytes { as_bytes(&smoothed, &loads) } else { smoothed };
+        let spike_per_s = spike_per_s(&drawn);
+        let selected_node = selected_node(scene);
+        let cell = |range: u8, load: &Load, drawn_per_s: f64| RangeCell {
+            ops_per_s: has_samples.then_some(load.ops_per_s()),
+            puts_per_s: has_samples.then_some(load.puts_per_s),
+            bytes_per_s: has_samples.then_some(load.bytes_per_s),
+            stored_bytes: (load.stored_bytes > 0).then(|| load.stored_bytes / copies(range)),
+            baseline_per_s: baseline.and_then(|baseline| baseline.range_per_s(range)),
+            owners: if scene.is_complete() || range == cursor { owners(range) } else { Vec::new() },
+            mark: worst(scene, &marks, range)
+                .and_then(|worst| mark_of(&marks, worst))
+                .or_else(|| scene.siblings.contains(&range).then_some(Mark::Siblings)),
+            drawn_per_s,
+            is_spike: drawn_per_s > spike_per_s,
+            is_on_selected_node: selected_node.is_some_and(|node| {
+                overlapping(range).any(|partition| scene.owners(partition).contains(&node))
+            }),
         };
-        let ranges: Vec<RangeCell> = loads
-            .iter()
-            .zip(0_u8..=255)
-            .map(|(load, range)| RangeCell {
-                ops_per_s: has_samples.then_some(load.gets_per_s + load.puts_per_s),
-                puts_per_s: has_samples.then_some(load.puts_per_s),
-                bytes_per_s: has_samples.then_some(load.bytes_per_s),
-                stored_bytes: (load.stored_bytes > 0).then(|| load.stored_bytes / copies(range)),
-                baseline_per_s: baseline.and_then(|baseline| baseline.range_per_s(range)),
-                owners: if needs_owners(range) { owners(range) } else { Vec::new() },
-                mark: worst(scene, &marks, range)
-                    .and_then(|worst| mark_of(&marks, worst))
-                    .or_else(|| scene.siblings.contains(&range).then_some(Mark::Siblings)),
-            })
-            .collect();
-        #[expect(clippy::cast_precision_loss, reason = "256")]
-        let mean = loads.iter().map(|load| load.gets_per_s + load.puts_per_s).sum::<f64>() / RANGES as f64;
+        let ranges =
+            (0..=u8::MAX).zip(&loads).zip(drawn).map(|((range, load), drawn)| cell(range, load, drawn));
         Self {
             hottest: hot.first().cloned(),
             hot,
             cursor,
-            ranges,
-            mean_per_s: has_samples.then_some(mean),
-            keys: hottest_keys,
+            ranges: ranges.collect(),
+            mean_per_s: has_samples.then(|| noise::mean(rates.iter().copied())),
+            keys: all_keys.iter().take(KEYS_MAX).map(|key| shown(scene, key)).collect(),
             partitions_without_quorum: count(Mark::NoQuorum),
             partitions_short_of_owners: count(Mark::ShortQuorum),
             is_known: scene.is_ring_known(),
+            busiest,
+            knows_all_siblings: scene.knows_all_siblings(),
         }
     }
+
+    /// The number of ranges with this mark.
+    pub fn count(&self, mark: Mark) -> usize {
+        self.ranges.iter().filter(|range| range.mark == Some(mark)).count()
+    }
+}
+
+fn selected_node(scene: &Scene<'_>) -> Option<NodeId> {
+    let selected: SocketAddr = scene.app.ui.node.as_ref()?.parse().ok()?;
+    scene.nodes.iter().find(|(address, _)| *address == selected)?.1.node
+}
+
+/// The load above which a range stands out.
+fn spike_per_s(smoothed: &[f64]) -> f64 {
+    SPIKE_FACTOR * noise::mean(smoothed.iter().copied())
+}
+
+/// Multiplies request rates by the size of each range's requests, or of all requests if it had none.
+fn as_bytes(rates: &[f64], loads: &[Load]) -> Vec<f64> {
+    let size = |bytes: f64, requests: f64| (requests > 0.0).then(|| bytes / requests);
+    let usual =
+        size(loads.iter().map(|load| load.bytes_per_s).sum(), loads.iter().map(Load::ops_per_s).sum());
+    let sizes = loads.iter().map(|load| size(load.bytes_per_s, load.ops_per_s()).or(usual).unwrap_or(0.0));
+    rates.iter().zip(sizes).map(|(rate, size)| rate * size).collect()
+}
+
+fn busiest(
+    rates: &[f64],
+    smoothed: &[f64],
+    hottest_key: impl Fn(u8) -> Option<HotKey>,
+    owners: impl Fn(u8) -> Vec<String>,
+) -> Vec<BusyRange> {
+    let total: f64 = rates.iter().sum();
+    let spike_per_s = spike_per_s(smoothed);
+    let mut ranked: Vec<_> =
+        (0..=u8::MAX).zip(rates.iter().copied()).filter(|(_, rate)| *rate > 0.0).collect();
+    ranked.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+    let busy = |(range, ops_per_s): (u8, f64)| {
+        let key = hottest_key(range);
+        BusyRange {
+            range,
+            share: ops_per_s / total,
+            ops_per_s,
+            is_spike: smoothed.get(usize::from(range)).is_some_and(|rate| *rate > spike_per_s),
+            // A key's rate is a moving average, which lags behind that of its range.
+            hottest_key_share: key.as_ref().map(|key| (key.ops_per_s / ops_per_s).min(1.0)),
+            hottest_key: key.map(|key| format!("{}/{}", key.bucket, key.key)),
+            owners: owners(range),
+        }
+    };
+    ranked.into_iter().take(BUSIEST_MAX).map(busy).collect()
 }
 
 fn loads(scene: &Scene<'_>) -> Vec<Load> {
@@ -269,7 +365,7 @@ fn is_moving(scene: &Scene<'_>, partition: PartitionId) -> bool {
 /// The hot ranges, by the same thresholds as `dynamo-ctl doctor`.
 #[expect(clippy::cast_precision_loss, reason = "thresholds are small numbers")]
 fn hot_ranges(loads: &[Load], thresholds: &Criteria, owners: impl Fn(u8) -> Vec<String>) -> Vec<HotRange> {
-    let rates = loads.iter().map(|load| load.gets_per_s + load.puts_per_s);
+    let rates = loads.iter().map(Load::ops_per_s);
     let busy = (0_u8..=255).zip(rates.clone()).filter(|(_, rate)| *rate > 0.0);
     // With few active ranges the workload has few keys, so an outlier is not meaningful.
     if (busy.clone().count() as u64) < thresholds.hot_ranges_least {
@@ -294,17 +390,23 @@ fn hot_ranges(loads: &[Load], thresholds: &Criteria, owners: impl Fn(u8) -> Vec<
 }
 
 /// The median of the non-zero loads, or zero if there are none.
-pub fn median(loads: impl Iterator<Item = f64>) -> f64 {
+fn median(loads: impl Iterator<Item = f64>) -> f64 {
     let mut loads: Vec<f64> = loads.filter(|load| *load > 0.0).collect();
     loads.sort_by(f64::total_cmp);
     loads.get(loads.len() / 2).copied().unwrap_or(0.0)
 }
 
-/// The hottest keys of one range or of all, merged across coordinators.
-pub(super) fn keys(scene: &Scene<'_>, range: Option<u8>) -> Vec<HotKey> {
+/// The hottest keys of one range.
+pub(super) fn keys(scene: &Scene<'_>, range: u8) -> Vec<HotKey> {
+    let all = merged_keys(scene);
+    let of_range = all.iter().filter(|key| range_of(key.token) == range);
+    of_range.take(KEYS_MAX).map(|key| shown(scene, key)).collect()
+}
+
+/// The hot keys of all coordinators, hottest first.
+fn merged_keys(scene: &Scene<'_>) -> Vec<telemetry::HotKey> {
     let mut keys: BTreeMap<_, telemetry::HotKey> = BTreeMap::new();
-    let reported = scene.live().flat_map(|sample| &sample.hottest);
-    for key in reported.filter(|key| range.is_none_or(|range| range == range_of(key.token))) {
+    for key in scene.live().flat_map(|sample| &sample.hottest) {
         keys.entry((key.bucket, key.token))
             .and_modify(|sum| {
                 sum.per_kilosecond = sum.per_kilosecond.saturating_add(key.per_kilosecond);
@@ -315,8 +417,7 @@ pub(super) fn keys(scene: &Scene<'_>, range: Option<u8>) -> Vec<HotKey> {
     }
     let mut keys: Vec<telemetry::HotKey> = keys.into_values().collect();
     keys.sort_by_key(|key| std::cmp::Reverse(key.per_kilosecond));
-    keys.truncate(KEYS_MAX);
-    keys.into_iter().map(|key| shown(scene, &key)).collect()
+    keys
 }
 
 fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {

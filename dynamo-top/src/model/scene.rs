@@ -13,6 +13,7 @@ use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::node::NodeReport;
 use shared::wire::replication::{ReplicasChange, ReplicationReport};
+use shared::wire::service::ServiceReport;
 use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Sample, StateSample, StoredRange};
 
@@ -143,6 +144,13 @@ impl<'a> Scene<'a> {
         self.nodes.iter().filter_map(|(_, source)| source.node).filter(move |node| !waits(node))
     }
 
+    /// Whether the node may have had clients: it had joined, and had been neither removed nor declared lost.
+    pub fn is_in_service(&self, node: NodeId) -> bool {
+        let view = self.cluster.as_deref().or(self.app.state.latest.cluster.as_deref());
+        let known = view.and_then(|view| view.nodes.iter().find(|known| known.node == node));
+        known.is_none_or(|known| !matches!(known.status, Status::Waiting | Status::Lost | Status::Left))
+    }
+
     /// How recent a node's samples were.
     pub fn freshness(&self, node: NodeId) -> Freshness {
         Freshness::of_age(self.moment.ages_ms.get(&node).copied())
@@ -219,6 +227,27 @@ impl<'a> Scene<'a> {
         self.app.state.latest.source(address).last_status().filter(|_| self.app.clock.mode() == Mode::Live)
     }
 
+    /// The last outcomes of a node's own requests. Releases before 0.7 report none.
+    pub fn service(&self, address: SocketAddr) -> Option<&ServiceReport> {
+        self.rates.service.get(&address)
+    }
+
+    /// The sum of those over the live nodes, if each of them has reported.
+    pub fn live_service(&self) -> Option<ServiceReport> {
+        let mut sum = None::<ServiceReport>;
+        for (address, _) in
+            self.nodes.iter().filter(|(_, source)| source.node.is_some_and(|it| self.is_reporting(it)))
+        {
+            sum.get_or_insert_default().absorb(self.service(*address)?);
+        }
+        sum
+    }
+
+    /// Whether the node was in service and had a recent sample, and no finding has since reported it down.
+    pub fn is_reporting(&self, node: NodeId) -> bool {
+        self.is_in_service(node) && self.is_live(node) && !self.is_diagnosed_down(node)
+    }
+
     /// The nodes' resources, and when they were reported.
     pub fn resources(&self) -> (u64, Resources) {
         self.app.state.reports.resources.at(self.reported_ms, &self.app.state.latest)
@@ -245,6 +274,15 @@ impl<'a> Scene<'a> {
     /// A count per second, summed over the live nodes; `None` if there are none.
     pub fn rate(&self, count: impl Fn(&Sample) -> u64) -> Option<f64> {
         self.live().map(|sample| per_second(count(sample), sample.seconds)).reduce(|sum, rate| sum + rate)
+    }
+
+    /// Whether [`Self::siblings`] lists every range that has any. Large conflict indexes are read page by page.
+    pub fn knows_all_siblings(&self) -> bool {
+        let is_read = |source: &NodeState| {
+            let state = source.node.and_then(|node| self.moment.state_of(node));
+            source.siblings.is_complete || state.is_none_or(|state| state.store.conflicts == 0)
+        };
+        self.app.clock.mode() == Mode::Live && self.nodes.iter().all(|(_, source)| is_read(source))
     }
 
     /// Whether the node had a recent sample.

@@ -196,10 +196,12 @@ impl Moment {
         samples.filter_map(|(node, sample)| Some((self.responses.get(node)?, sample.seconds)))
     }
 
-    /// A replica's response latencies across all coordinators.
-    pub fn latencies_of(&self, replica: NodeId, kind: OpKind) -> Latencies {
+    /// The latencies of a replica's responses to these kinds of request, across all coordinators.
+    pub fn latencies_of(&self, replica: NodeId, kinds: &[OpKind]) -> Latencies {
         let mut times = Latencies::default();
-        self.responses.values().for_each(|responses| responses.add_latencies(replica, kind, &mut times));
+        for responses in self.responses.values() {
+            kinds.iter().for_each(|kind| responses.add_latencies(replica, *kind, &mut times));
+        }
         times
     }
 }

@@ -18,6 +18,8 @@ pub struct Siblings {
     /// The ranges of all keys, including those that are not kept.
     ranges: BTreeSet<u8>,
     current_pass: BTreeSet<u8>,
+    /// Whether `ranges` covers a whole pass over the index.
+    pub is_complete: bool,
     /// Where the last page ended; `None` between passes.
     cursor: Option<Token>,
 }
@@ -43,7 +45,10 @@ impl Siblings {
         self.keys.shrink_to_fit();
         if end.is_none() {
             self.ranges = std::mem::take(&mut self.current_pass);
+            self.is_complete = true;
         } else {
+            // Ranges that the last pass lacked mean that the index has grown since.
+            self.is_complete &= self.current_pass.is_subset(&self.ranges);
             self.ranges.extend(&self.current_pass);
         }
     }

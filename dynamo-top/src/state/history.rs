@@ -133,6 +133,13 @@ impl History {
         [gets, Digest::sum(slots.map(|slot| &slot.writes.digest))]
     }
 
+    /// The gets and the puts that failed on their coordinators over a range of Unix time.
+    pub fn failures(&self, from_ms: u64, to_ms: u64) -> [u64; 2] {
+        let slots = self.slots(from_ms, to_ms);
+        let gets = slots.clone().map(|slot| slot.reads.failed).fold(0, u64::saturating_add);
+        [gets, slots.map(|slot| slot.writes.failed).fold(0, u64::saturating_add)]
+    }
+
     /// Uses 1 s samples where available and 10 s samples before that.
     fn slots(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = &Slot> + Clone {
         let step_ms = Resolution::Ten.seconds() * 1_000;

@@ -16,10 +16,12 @@ use shared::wire::conflict::Conflict;
 use shared::wire::control::Report;
 use shared::wire::node::{PeerLink, ProcessUsage};
 use shared::wire::replication::ReplicationReport;
+use shared::wire::service::ServiceReport;
 use shared::wire::usage::UsageReport;
 
 use crate::input::poller::{Response, Scan, Versions};
 use crate::state::conflicts;
+use crate::state::failures::Failures;
 use crate::state::node::NodeState;
 use crate::state::slow_log::SlowLog;
 use crate::state::timeline::Timeline;
@@ -54,6 +56,8 @@ pub struct Rates {
     pub conditional_requests: u64,
     /// Their counts in the recent window.
     pub conditional: ConditionalStats,
+    /// Each node's last outcomes of its clients' requests, even if it has fallen silent since.
+    pub service: BTreeMap<SocketAddr, ServiceReport>,
     /// CPU and disk I/O per second.
     pub process: BTreeMap<SocketAddr, ProcessUsage>,
 }
@@ -117,6 +121,7 @@ pub struct Reports {
     pub versions: Option<(u64, Versions)>,
     pub conflicts: Rounds<Vec<Conflict>>,
     pub slow_log: SlowLog,
+    pub failures: Failures,
     /// Rebuilds, hinted handoff, transfers and repairs.
     pub background: Timeline<Vec<Activity>>,
     pub clients: Rounds<ClientSummary>,
@@ -150,6 +155,7 @@ impl Reports {
                 Report::Replication(report) if source.state_version() >= latest.newest_version() => {
                     self.replication.record(at_ms, &report);
                 }
+                Report::Service(report) => self.failures.ingest(at_ms, &report),
                 Report::SlowLog(page) => self.slow_log.ingest(page, source.correction_ms),
                 _ => {}
             }
@@ -199,6 +205,7 @@ impl Summary for Rates {
             let clients = source.clients().into_iter().flat_map(|report| &report.clients);
             let rejected = clients.map(|client| client.per_kilosecond.rejected).fold(0, u64::saturating_add);
             rates.rejected.insert(address, rejected);
+            rates.service.extend(source.last_service().map(|report| (address, report)));
             rates.process.extend(source.measured().map(|report| (address, report.process)));
             let Some(conditional) = source.conditional() else { continue };
             rates.conditional.absorb(&conditional.recent);

@@ -18,6 +18,11 @@ impl Counts {
         unpack(&self.bytes)
     }
 
+    /// The count at an index.
+    pub fn get(&self, index: u16) -> u64 {
+        self.iter().find(|(at, _)| *at == index).map_or(0, |(_, count)| count)
+    }
+
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }

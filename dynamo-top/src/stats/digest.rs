@@ -75,6 +75,15 @@ impl Digest {
             .sum()
     }
 
+    /// The number of latencies in the buckets that lie wholly or partly above a limit.
+    pub fn count_above(&self, limit_us: u64) -> u64 {
+        self.buckets
+            .iter()
+            .filter(|(bucket, _)| BUCKETS.end_us(*bucket) > limit_us)
+            .map(|(_, count)| count)
+            .sum()
+    }
+
     /// The non-empty buckets as `(lower_us, upper_us, count)`.
     pub fn spans(&self) -> impl Iterator<Item = (f64, f64, f64)> {
         self.buckets.iter().map(|(bucket, count)| {

@@ -1,6 +1,7 @@
 //! Drawing characters by meaning, in four sets from ASCII to braille. All are readable without colour.
 
 use clap::ValueEnum;
+use ratatui::symbols::{bar, border};
 
 /// A set of characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, ValueEnum)]
@@ -12,20 +13,28 @@ pub enum Glyphs {
     /// Unicode block and box-drawing characters.
     #[default]
     Blocks,
-    /// Blocks, plus braille for finer sparklines.
+    /// Blocks, plus braille for a finer ring and lines.
     Braille,
 }
 
 /// Indexed by height in eighths.
 const RISING: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-const FILLING: [char; 9] = [' ', '▏', '▎', '▍', '▌', '▋', '▊', '▉', '█'];
 const CONSOLE_RISING: [char; 4] = [' ', '_', '▄', '█'];
-const CONSOLE_FILLING: [char; 3] = [' ', '▌', '█'];
-const BRAILLE_RISING: [char; 5] = [' ', '⣀', '⣤', '⣶', '⣿'];
 const SHADES: [char; 5] = [' ', '░', '▒', '▓', '█'];
 // Omits `-`, so that a horizontal line cannot be mistaken for data.
 const ASCII_DENSE: [char; 8] = [' ', '.', ':', '=', '+', '*', '#', '@'];
 const ASCII_RISING: [char; 5] = [' ', '_', '.', '-', '#'];
+
+const ASCII_BORDER: border::Set<'_> = border::Set {
+    top_left: "+",
+    top_right: "+",
+    bottom_left: "+",
+    bottom_right: "+",
+    vertical_left: "|",
+    vertical_right: "|",
+    horizontal_top: "-",
+    horizontal_bottom: "-",
+};
 
 impl Glyphs {
     /// Detects the supported set, reading the environment through `variable`. Anything beyond ASCII needs a
@@ -59,40 +68,67 @@ impl Glyphs {
         match self {
             Self::Ascii => step(&ASCII_RISING, level),
             Self::Console => step(&CONSOLE_RISING, level),
-            Self::Blocks => step(&RISING, level),
-            Self::Braille => step(&BRAILLE_RISING, level),
+            Self::Blocks | Self::Braille => step(&RISING, level),
         }
     }
 
-    /// One cell of a horizontal bar, filled to `share` from the left.
-    pub fn filling(self, share: f64) -> char {
+    /// The cells of a vertical bar.
+    pub fn bars(self) -> bar::Set<'static> {
+        let three = |low, half, full| bar::Set {
+            empty: " ",
+            one_eighth: low,
+            one_quarter: low,
+            three_eighths: half,
+            half,
+            five_eighths: half,
+            three_quarters: full,
+            seven_eighths: full,
+            full,
+        };
         match self {
-            Self::Ascii if share >= 0.5 => '=',
-            Self::Ascii => ' ',
-            Self::Console => {
-                let half = (0..=2u8).rev().find(|half| share * 2.0 >= f64::from(*half) - 0.5);
-                CONSOLE_FILLING.get(usize::from(half.unwrap_or(0))).copied().unwrap_or(' ')
-            }
-            Self::Blocks | Self::Braille => {
-                let eighth = (0..=8u8).rev().find(|eighth| share * 8.0 >= f64::from(*eighth) - 0.25);
-                FILLING.get(usize::from(eighth.unwrap_or(0))).copied().unwrap_or(' ')
-            }
+            Self::Ascii => three("_", ":", "#"),
+            Self::Console => three("_", "▄", "█"),
+            Self::Blocks | Self::Braille => bar::NINE_LEVELS,
         }
+    }
+
+    /// The frame of a pane.
+    pub fn border(self) -> border::Set<'static> {
+        match self {
+            Self::Ascii => ASCII_BORDER,
+            Self::Console => border::PLAIN,
+            Self::Blocks | Self::Braille => border::ROUNDED,
+        }
+    }
+
+    /// A horizontal bar.
+    pub fn bar(self) -> char {
+        self.pick('=', '■', '━')
     }
 
     /// The part of a bar above the expected value.
     pub fn over(self) -> char {
-        self.pick('#', '▓', '▓')
+        self.pick('#', '═', '╍')
     }
 
-    /// The part by which a bar falls short of the expected value.
+    /// The rest of the space that a bar can fill.
     pub fn under(self) -> char {
-        self.pick('.', '·', '·')
+        self.pick('.', '·', '─')
     }
 
-    /// The target marker on a bar.
-    pub fn target(self) -> char {
-        self.pick('|', '│', '┆')
+    /// All is well.
+    pub fn tick(self) -> char {
+        self.pick('+', '√', '✓')
+    }
+
+    /// Something has failed.
+    pub fn cross(self) -> char {
+        self.pick('x', 'x', '✗')
+    }
+
+    /// The light that shows the state of the cluster.
+    pub fn lamp(self) -> char {
+        self.pick('*', '■', '●')
     }
 
     /// Missing data.
@@ -128,24 +164,14 @@ impl Glyphs {
         self.pick('>', '►', '▶')
     }
 
-    /// A range is being transferred.
-    pub fn transfer(self) -> char {
-        self.pick('T', '▲', '▲')
+    /// A range is moving, or belongs to the selected node.
+    pub fn track(self) -> char {
+        self.pick('^', '▲', '▲')
     }
 
-    /// A range has too few live replicas for a quorum.
+    /// A range has no quorum, or requests failed.
     pub fn lost(self) -> char {
-        self.pick('!', '!', '●')
-    }
-
-    /// A range has exactly a quorum of live replicas.
-    pub fn short(self) -> char {
-        self.pick('o', '○', '○')
-    }
-
-    /// A range has keys with siblings.
-    pub fn siblings(self) -> char {
-        self.pick('S', '♦', '◆')
+        self.pick('x', 'x', '×')
     }
 
     pub fn ascending(self) -> char {
@@ -212,8 +238,6 @@ mod tests {
                 assert_ne!(draw(*glyphs, 1e-9), ' ');
                 assert_eq!(draw(*glyphs, 1.0), draw(*glyphs, 9.0));
             }
-            assert_eq!(glyphs.filling(0.0), ' ');
-            assert_ne!(glyphs.filling(1.0), ' ');
         }
     }
 
@@ -221,7 +245,7 @@ mod tests {
     fn ascii_is_ascii() {
         let ascii = Glyphs::Ascii;
         let levels = (0..=20u8).map(|at| f64::from(at) / 20.0);
-        let drawn = levels.flat_map(|at| [ascii.shade(at), ascii.rising(at), ascii.filling(at)]);
+        let drawn = levels.flat_map(|at| [ascii.shade(at), ascii.rising(at)]);
         assert!(
             drawn
                 .chain(ascii.interval())

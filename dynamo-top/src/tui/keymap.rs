@@ -107,12 +107,15 @@ impl Keymap {
     /// is last.
     pub fn hints(&self, context: Context, glyphs: Glyphs) -> Vec<(Hint, Action)> {
         let here = self.bindings.iter().filter(|binding| binding.context == context);
-        let wanted = here.map(|binding| binding.action).filter(|action| *action != Action::Help);
+        let wanted = here.map(|binding| binding.action).filter(|action| !action::AFTER.contains(action));
         let mut listed = Vec::new();
         // One hint is enough where `open` is bound: it zooms if there is nothing to open.
         let zoom = if self.chords(context, Action::Open).is_empty() { Action::Zoom } else { Action::Open };
         let mut hints = Vec::new();
-        for action in action::BEFORE.into_iter().chain([zoom]).chain(wanted).chain(action::AFTER) {
+        let views =
+            action::VIEWS.into_iter().filter(|pane| context != Context::Pane(*pane)).map(Action::Show);
+        for action in views.chain([Action::Palette, zoom, Action::Freeze]).chain(wanted).chain(action::AFTER)
+        {
             if listed.contains(&action) {
                 continue;
             }

@@ -5,7 +5,7 @@ use ratatui::layout::{Position, Rect};
 use crate::tui::keymap::Action;
 use crate::tui::pane::Pane;
 use crate::tui::widget::heatmap::Layout;
-use crate::tui::widget::strip::StripLayout;
+use crate::tui::widget::ring::Placement;
 
 /// Clickable areas and their targets.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,10 +37,10 @@ impl<T> Hits<T> {
         self.areas.iter().map(|(_, target)| target)
     }
 
-    /// The topmost target at a position, and the column and row within its area.
-    pub fn at(&self, column: u16, row: u16) -> Option<(&T, (u16, u16))> {
+    /// The topmost target at a position.
+    pub fn at(&self, column: u16, row: u16) -> Option<&T> {
         let hit = self.areas.iter().rev().find(|(area, _)| area.contains(Position::new(column, row)));
-        hit.map(|(area, target)| (target, (column - area.x, row - area.y)))
+        hit.map(|(_, target)| target)
     }
 }
 
@@ -50,12 +50,14 @@ pub enum Target {
     Pane(Pane),
     /// A node, by its address.
     Node(String),
-    /// A key hint or tab that triggers an action.
+    /// A key hint that triggers an action.
     Key(Action),
     /// The heading of a sortable column.
     Heading(usize),
-    /// The ring strip.
-    Strip(StripLayout),
+    /// The picture of the ring.
+    Ring(Placement),
+    /// A range in a list.
+    Range(u8),
     /// A heat map.
     Heat {
         plan: Layout,
@@ -76,8 +78,8 @@ mod tests {
         hits.add(Rect::new(0, 0, 10, 10), "pane");
         hits.add(Rect::new(2, 3, 4, 1), "button");
         hits.add(Rect::new(5, 5, 0, 3), "nothing");
-        assert_eq!(hits.at(3, 3), Some((&"button", (1, 0))));
-        assert_eq!(hits.at(5, 5), Some((&"pane", (5, 5))));
+        assert_eq!(hits.at(3, 3), Some(&"button"));
+        assert_eq!(hits.at(5, 5), Some(&"pane"));
         assert_eq!(hits.at(10, 0), None);
         hits.clear();
         assert_eq!(hits.at(3, 3), None);

@@ -47,7 +47,7 @@ pub enum Pane {
 }
 
 impl Pane {
-    /// The panes that have a key, in the order of the tab bar.
+    /// The panes that have a key, in the order in which Tab visits them.
     pub const TABS: [Self; 13] = [
         Self::Overview,
         Self::Ring,
@@ -159,29 +159,30 @@ impl Pane {
 }
 
 /// The columns of the nodes pane. Rows can be sorted by each.
-pub const NODE_COLUMNS: [Column; 24] = [
+pub const NODE_COLUMNS: [Column; 25] = [
     Column::text("NODE", 6, 21),
     Column::text("STATE", 5, 15),
     Column::numeric("OWN%", 5).drop_order(5),
     Column::numeric("STORED", 6).drop_order(4),
-    Column::text("LOAD/TARGET", 11, 30).drop_order(1),
-    Column::numeric("served/s", 8).drop_order(1),
-    Column::numeric("coord/s", 7).drop_order(4),
-    Column::numeric("put-p99", 7).drop_order(1),
-    Column::numeric("get-p99", 7).drop_order(2),
+    Column::text("LOAD", 8, 24).drop_order(1),
+    Column::numeric("SERVED/S", 8).drop_order(1),
+    Column::text("TREND", 10, 20).drop_order(9),
+    Column::numeric("REPLY-P99", 9).drop_order(2),
+    Column::numeric("COORD/S", 7).drop_order(4),
+    Column::numeric("PUT-P99", 7).drop_order(1),
+    Column::numeric("GET-P99", 7).drop_order(3),
     Column::numeric("WAITED-ON", 9).drop_order(7),
     Column::numeric("HINTS", 5).drop_order(2),
-    Column::numeric("fail/s", 6).drop_order(5),
-    Column::numeric("get/s", 5).drop_order(11),
-    Column::numeric("put/s", 5).drop_order(11),
-    Column::text("coord-trend", 12, 40).drop_order(9),
+    Column::numeric("FAIL/S", 6).drop_order(5),
+    Column::numeric("GET/S", 5).drop_order(11),
+    Column::numeric("PUT/S", 5).drop_order(11),
     Column::numeric("CONFLICTS", 9).drop_order(10),
     Column::numeric("CPU%", 4).drop_order(3),
     Column::numeric("MEM", 4).drop_order(4),
     Column::numeric("DISK-USED", 9).drop_order(6),
     Column::numeric("DISK-FREE", 9).drop_order(6),
-    Column::numeric("DISK-R/s", 8).drop_order(8),
-    Column::numeric("DISK-W/s", 8).drop_order(8),
+    Column::numeric("DISK-R/S", 8).drop_order(8),
+    Column::numeric("DISK-W/S", 8).drop_order(8),
     Column::text("ZONE", 4, 12).drop_order(12),
     Column::numeric("UPTIME", 7).drop_order(10),
 ];

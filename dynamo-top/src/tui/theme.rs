@@ -10,7 +10,7 @@ use ratatui::style::{Color, Modifier, Style};
 /// For which eyes and which background the colours are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Scheme {
-    /// For a dark background.
+    /// For a dark background, and legible on a light one.
     #[default]
     Dark,
     /// For a light background.
@@ -113,7 +113,8 @@ impl Theme {
             // Use a colour instead: some terminals make dim text invisible on a light background.
             (Depth::Indexed | Depth::Truecolor, Role::Dim | Role::Gap) => Modifier::empty(),
             (_, Role::Dim | Role::Gap) => Modifier::DIM,
-            (_, Role::Focus) => Modifier::BOLD | Modifier::UNDERLINED,
+            (Depth::Mono, Role::Focus) => Modifier::BOLD | Modifier::UNDERLINED,
+            (_, Role::Focus) => Modifier::BOLD,
             (_, Role::Selected) => Modifier::REVERSED,
             _ => Modifier::empty(),
         }

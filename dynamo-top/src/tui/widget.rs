@@ -5,14 +5,16 @@ pub mod bullet;
 pub mod footer;
 pub mod heatmap;
 pub mod help;
+pub mod lines;
 pub mod matrix;
 pub mod paint;
 pub mod ranks;
+pub mod ring;
 pub mod spark;
-pub mod strip;
 pub mod table;
 
-use ratatui::style::Style;
+use ratatui::style::{Color, Style};
+use ratatui::text::Span;
 
 use crate::tui::glyphs::Glyphs;
 use crate::tui::theme::{Role, Theme};
@@ -27,5 +29,14 @@ pub struct Skin {
 impl Skin {
     pub fn style(self, role: Role) -> Style {
         self.theme.style(role)
+    }
+
+    /// The colour of a role, for canvases, which take no modifiers.
+    pub fn colour(self, role: Role) -> Color {
+        self.style(role).fg.unwrap_or_default()
+    }
+
+    pub fn span(self, text: impl Into<String>, role: Role) -> Span<'static> {
+        Span::styled(text.into(), self.style(role))
     }
 }

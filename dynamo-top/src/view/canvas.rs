@@ -1,9 +1,11 @@
-//! The drawing context for panes: titles, lines, tables and mouse targets.
+//! The drawing context for panes: frames, lines, tables and mouse targets.
 
 use jiff::tz::TimeZone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::widgets::Widget;
+use ratatui::style::Style;
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Block, Borders, Widget};
 
 use crate::app::ui::Ui;
 use crate::model::Model;
@@ -25,37 +27,84 @@ pub struct Canvas<'a> {
     pub ctl: &'a str,
     /// The `dynamo-ctl` command that shows the same as the focused pane.
     pub command: &'a str,
+    /// Whether a frame has shown `command`. The focused pane may have several.
+    pub has_shown_command: bool,
     pub skin: Skin,
     pub buf: &'a mut Buffer,
     /// Collects the click targets.
     pub hits: &'a mut Hits<Target>,
 }
 
+/// The rows that a pane's borders and its table's headings take.
+pub const FRAME_ROWS: u16 = 3;
+
+/// A smaller screen has no room for the sides and bottoms of panes.
+const FRAMED_SCREEN: (u16, u16) = (56, 16);
+
+/// The texts in a pane's borders. A note or a footnote that does not fit is left out.
+#[derive(Debug, Default)]
+pub struct Frame<'a> {
+    pub name: &'a str,
+    /// Follows the name.
+    pub description: &'a str,
+    /// At the top right.
+    pub note: Span<'a>,
+    /// At the bottom right; by default the equivalent command, if the pane has the focus.
+    pub footnote: Span<'a>,
+    /// Leaves out the sides, so that wrapped commands can be selected with the mouse.
+    pub is_open: bool,
+}
+
 impl Canvas<'_> {
-    /// Draws a pane's title bar and returns the area below. If `right` is empty and the pane has focus, the
-    /// right end shows the equivalent command.
-    pub fn title(&mut self, area: Rect, pane: Pane, name: &str, description: &str, right: &str) -> Rect {
+    /// Draws a pane's borders and returns the area inside.
+    pub fn frame(&mut self, area: Rect, pane: Pane, frame: Frame<'_>) -> Rect {
         self.hits.add(area, Target::Pane(pane));
-        if area.is_empty() {
-            return area;
-        }
-        let level = self.skin.glyphs.level();
-        let line: String = std::iter::repeat_n(level, usize::from(area.width)).collect();
-        put(self.buf, area, (0, 0), &line, self.skin.style(Role::Dim));
+        let screen = self.buf.area;
+        let is_boxed = screen.width >= FRAMED_SCREEN.0 && screen.height >= FRAMED_SCREEN.1 && area.height > 2;
+        let borders = if is_boxed && !frame.is_open { Borders::ALL } else { Borders::TOP };
         let is_focused = self.ui.focused() == pane;
-        let command = format!("$ {}", self.command);
-        let right = if right.is_empty() && is_focused { &command } else { right };
-        let role = if is_focused { Role::Focus } else { Role::Title };
-        let end = put(self.buf, area, (2, 0), &format!(" {name} "), self.skin.style(role));
-        let available = area.width.saturating_sub(end + 1);
-        let label = if description.is_empty() { String::new() } else { format!("{description} ") };
-        let label = truncate_to(&label, available, self.skin.glyphs.ellipsis());
-        let end = put(self.buf, area, (end, 0), &label, self.skin.style(Role::Text));
-        let wanted = width(right) + 3;
-        if !right.is_empty() && end + wanted < area.width {
-            let text = format!(" {right} ");
-            put(self.buf, area, (area.width - wanted, 0), &text, self.skin.style(Role::Accent));
+        let available = area.width.saturating_sub(2);
+        let name = format!(" {} ", frame.name);
+        let mut room = available.saturating_sub(width(&name));
+        let mut title = Line::from(self.skin.span(
+            name,
+            if is_focused && self.ui.pane == Pane::Overview { Role::Focus } else { Role::Title },
+        ));
+        let mut block = Block::new().borders(borders).border_set(self.skin.glyphs.border());
+        if let Some(note) = padded(frame.note, room) {
+            room -= fit(note.width());
+            block = block.title_top(note.right_aligned());
         }
+        if !frame.description.is_empty() && room > 4 {
+            let description = truncate_to(frame.description, room - 1, self.skin.glyphs.ellipsis());
+            title.push_span(self.skin.span(description + " ", Role::Dim));
+        }
+        let has_command = is_focused && !self.has_shown_command && frame.footnote.content.is_empty();
+        let footnote = if has_command {
+            self.skin.span(format!("$ {}", self.command), Role::Dim)
+        } else {
+            frame.footnote
+        };
+        if let (Some(footnote), Borders::ALL) = (padded(footnote, available), borders) {
+            self.has_shown_command |= has_command;
+            block = block.title_bottom(footnote.right_aligned());
+        }
+        // Titles would inherit the borders' style where they set none of their own.
+        let block =
+            block.title_top(title).border_style(self.skin.style(Role::Gap)).title_style(Style::reset());
+        let inner = block.inner(area);
+        block.render(area, self.buf);
+        inner
+    }
+
+    /// Like [`Self::frame`], with only a name and a description.
+    pub fn title(&mut self, area: Rect, pane: Pane, name: &str, description: &str) -> Rect {
+        self.frame(area, pane, Frame { name, description, ..Frame::default() })
+    }
+
+    /// Draws styled text at the left of the first row, and returns the area below.
+    pub fn spans(&mut self, area: Rect, spans: Vec<Span<'_>>) -> Rect {
+        Line::from(spans).render(split(area, 1).0, self.buf);
         below(area, 1)
     }
 
@@ -94,6 +143,12 @@ impl Canvas<'_> {
     }
 }
 
+/// The text with a space on each side, unless it is empty or wider than `available`.
+fn padded(text: Span<'_>, available: u16) -> Option<Line<'_>> {
+    let fits = (1..=usize::from(available.saturating_sub(2))).contains(&text.width());
+    fits.then(|| Line::from(vec![" ".into(), text, " ".into()]))
+}
+
 /// The area without its first `rows` rows.
 pub fn below(area: Rect, rows: u16) -> Rect {
     let rows = rows.min(area.height);
@@ -106,12 +161,10 @@ pub fn split(area: Rect, rows: u16) -> (Rect, Rect) {
     (Rect { height: rows, ..area }, below(area, rows))
 }
 
-/// Splits an area after `columns` columns, leaving a one-column gap.
+/// Splits an area after `columns` columns.
 pub fn split_left(area: Rect, columns: u16) -> (Rect, Rect) {
     let columns = columns.min(area.width);
-    let right = (columns + 1).min(area.width);
-    let left = Rect { width: columns, ..area };
-    (left, Rect { x: area.x + right, width: area.width - right, ..area })
+    (Rect { width: columns, ..area }, Rect { x: area.x + columns, width: area.width - columns, ..area })
 }
 
 /// Converts an item count to a height.

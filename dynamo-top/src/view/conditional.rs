@@ -2,7 +2,8 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, split};
+use super::canvas::Canvas;
+use super::findings::wrap_text;
 use crate::model::conditional::Conditional;
 use crate::text;
 use crate::tui::pane::Pane;
@@ -22,14 +23,13 @@ pub fn lines(stats: &Conditional) -> [String; 2] {
     ]
 }
 
-/// Draws at the bottom if `reserved` rows remain, and returns the area above.
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect, reserved: u16) -> Rect {
-    let Some(stats) = canvas.model.conditional.as_ref().filter(|_| area.height >= reserved + 2) else {
-        return area;
-    };
-    let (rest, bottom) = split(area, area.height - 2);
+/// The rows that [`section`] needs on a wide screen.
+pub const HEIGHT: u16 = 3;
+
+pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
+    let Some(stats) = &canvas.model.conditional else { return };
     let [latency, contention] = lines(stats);
-    let bottom = canvas.title(bottom, Pane::Latency, "CONDITIONAL WRITES", &latency, "");
-    canvas.line(bottom, &contention, if stats.failed_share > 0.0 { Role::Warn } else { Role::Text });
-    rest
+    let inner = canvas.title(area, Pane::Latency, "Conditional writes", &latency);
+    let role = if stats.failed_share > 0.0 { Role::Warn } else { Role::Text };
+    wrap_text(&contention, inner.width).iter().fold(inner, |rest, line| canvas.line(rest, line, role));
 }

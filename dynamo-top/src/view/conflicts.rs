@@ -4,7 +4,7 @@ use jiff::tz::TimeZone;
 use ratatui::layout::Rect;
 use shared::wire::conflict::Cause;
 
-use super::canvas::{Canvas, rows, split};
+use super::canvas::{Canvas, Frame, rows, split};
 use super::findings::wrap_command;
 use super::listing::{self, Listing, Row};
 use super::value::Value;
@@ -141,6 +141,10 @@ pub fn draw_detail(canvas: &mut Canvas<'_>, area: Rect) {
     let (upper, lower) = split(area, area.height - height);
     listing::draw(canvas, upper, Pane::ConflictDetail);
     let advice = "with --edit, --union (JSON) or --newest (discards the others)";
-    let rest = canvas.title(lower, Pane::Conflicts, "RESOLVE", advice, "");
+    let rest = canvas.frame(
+        lower,
+        Pane::Conflicts,
+        Frame { name: "Resolve", description: advice, is_open: true, ..Frame::default() },
+    );
     command.iter().fold(rest, |rest, line| canvas.line(rest, line, Role::Accent));
 }

@@ -9,6 +9,7 @@ use crate::state::event_log::EntryKind;
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
+use crate::tui::widget::paint::width;
 use crate::tui::widget::table::{Cell, Column};
 
 /// On a narrow screen, the detail column is dropped before the event type and node.
@@ -29,13 +30,17 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow
 
 /// Draws the titled table.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let rest = canvas.title(area, Pane::Events, "EVENTS", "", "");
+    let rest = canvas.title(area, Pane::Events, "Events", "");
     let rows: Vec<Vec<Cell>> = shown(canvas.model, canvas.ui).map(|event| row(canvas, event)).collect();
     if rows.is_empty() {
         canvas.line(rest, " no events", Role::Dim);
         return;
     }
-    canvas.list(rest, Pane::Events, &COLUMNS, &rows);
+    let mut columns = COLUMNS;
+    let [_, _, node, _] = &mut columns;
+    let longest = canvas.model.events.iter().filter_map(|event| event.node.as_deref()).map(width).max();
+    node.width_max = longest.unwrap_or(0).clamp(node.width_min, node.width_max);
+    canvas.list(rest, Pane::Events, &columns, &rows);
 }
 
 /// The colour of the kinds that have their own.

@@ -1,14 +1,14 @@
-//! Draws findings, as the banner and as a pane. Long lines wrap so that commands are never truncated.
+//! Draws findings, as the banner and as a pane. Commands are never truncated.
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, below};
+use super::canvas::{Canvas, Frame, below, split};
 use crate::app::ui::Ui;
 use crate::model::{FindingRow, Model, Severity};
 use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::paint::{fit, set_style, width};
+use crate::tui::widget::paint::{fit, put, set_style, truncate_to, width};
 
 type StyledText = (String, Role);
 
@@ -17,46 +17,68 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a FindingR
     model.findings.iter().filter(|finding| ui.matches_filter_any([finding.text.as_str(), finding.code]))
 }
 
-/// Draws the banner and returns the area below. Warnings take space from the charts, but notes use only the
-/// reserved rows.
+/// Draws the first causes in a fixed number of rows, so that the panes stay in place. Returns the area below.
 pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
-    let reserved = match area.height {
+    let height = match area.height {
         0..=2 => return area,
         3..=28 => 1,
         29..=48 => 2,
         _ => 3,
     };
-    let available = usize::from(area.height) * 2 / 3;
-    let (mut lines, mut omitted) = (Vec::new(), 0);
-    for group in canvas.model.findings.chunk_by(|_, next| next.symptom) {
-        let Some(cause) = group.first() else { continue };
-        let (mut more, limit) = if group.iter().all(|finding| finding.severity == Severity::Note) {
-            let (text, steps) = (format!(" - {}", cause.text), cause.steps.join("  "));
-            let is_whole = width(&text).saturating_add(width(&steps)) < area.width.saturating_sub(3);
-            (vec![(if is_whole { format!("{text}   {steps}") } else { text }, Role::Text)], reserved)
-        } else {
-            let texts = group.iter().flat_map(|finding| headline(finding, area.width));
-            (texts.chain(steps(cause, area.width)).collect(), available - 1)
-        };
-        if lines.is_empty() && more.len() > limit {
-            // Omit a command rather than truncate it.
-            more = headline(cause, area.width).into_iter().take(limit).collect();
-            omitted += group.len();
-        } else if omitted > 0 || lines.len() + more.len() > limit {
-            omitted += group.len();
-            continue;
-        }
-        lines.append(&mut more);
+    let (banner, rest) = split(area, height);
+    canvas.hits.add(banner, Target::Pane(Pane::Findings));
+    let findings = &canvas.model.findings;
+    if findings.is_empty() {
+        canvas.line(banner, empty_message(canvas.model), Role::Dim);
+        return rest;
     }
-    if lines.is_empty() {
-        lines.push((empty_message(canvas.model).to_owned(), Role::Dim));
-    } else if omitted > 0 {
-        lines.push((format!("   {omitted} more in :findings"), Role::Dim));
+    let causes = findings.iter().filter(|finding| !finding.symptom);
+    let symptoms = findings.iter().filter(|finding| finding.symptom);
+    // The symptoms of a problem matter more than a note.
+    let mut ranked: Vec<_> = causes.chain(symptoms).collect();
+    ranked.sort_by_key(|finding| finding.severity == Severity::Note);
+    let mut left = banner;
+    let mut shown = 0;
+    while let Some(finding) = ranked.get(shown).filter(|_| !left.is_empty()) {
+        shown += 1;
+        left = draw_in_banner(canvas, left, finding, findings.len() - shown);
     }
-    let height = fit(lines.len().max(reserved));
-    canvas.hits.add(Rect { height, ..area }, Target::Pane(Pane::Findings));
-    draw_lines(canvas, area, &lines);
-    below(area, height)
+    rest
+}
+
+/// Draws a finding with its commands, if they fit whole. `more` findings follow. Returns the rows below.
+fn draw_in_banner(canvas: &mut Canvas<'_>, area: Rect, finding: &FindingRow, more: usize) -> Rect {
+    let pointer = match more {
+        0 => " see :findings ".to_owned(),
+        more => format!(" {more} more in :findings "),
+    };
+    let text = format!(" {} {}", sign(finding.severity), finding.text);
+    let steps: String = finding.steps.iter().flat_map(|step| ["  ", step]).collect();
+    let room = |rows_left: u16| {
+        let ends_with_pointer = rows_left == 1 && more > 0;
+        area.width.saturating_sub(if ends_with_pointer { width(&pointer) } else { 0 })
+    };
+    let mut lines = vec![vec![canvas.skin.span(text.as_str(), role(finding.severity))]];
+    let mut is_whole = width(&text) <= room(area.height);
+    if width(&text).saturating_add(width(&steps)) <= room(area.height) {
+        lines.iter_mut().for_each(|line| line.push(canvas.skin.span(steps.as_str(), Role::Accent)));
+    } else if area.height > 1 && !steps.is_empty() && width(&steps) < room(area.height - 1) {
+        lines.push(vec![canvas.skin.span(format!(" {steps}"), Role::Accent)]);
+    } else {
+        is_whole &= steps.is_empty();
+    }
+    let is_last = usize::from(area.height) == lines.len();
+    // On a narrow screen, the finding itself matters most.
+    let has_pointer = is_last && (more > 0 || !is_whole) && area.width >= 3 * width(&pointer);
+    if has_pointer {
+        let at = (area.width - width(&pointer), area.height - 1);
+        put(canvas.buf, area, at, &pointer, canvas.skin.style(Role::Dim));
+    }
+    let available = area.width - if has_pointer && area.height == 1 { width(&pointer) } else { 0 };
+    if let Some(first) = lines.first_mut().and_then(|line| line.first_mut()) {
+        first.content = truncate_to(&text, available, canvas.skin.glyphs.ellipsis()).into();
+    }
+    lines.into_iter().fold(area, |rest, line| canvas.spans(rest, line))
 }
 
 /// Draws the full-screen pane, with evidence for the selected finding.
@@ -64,7 +86,11 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (found, matching) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
     let of_all = if matching < found { format!(" of {found}") } else { String::new() };
     let description = format!("{matching}{of_all}; y copies the command");
-    let mut left = canvas.title(area, Pane::Findings, "FINDINGS", &description, "");
+    let mut left = canvas.frame(
+        area,
+        Pane::Findings,
+        Frame { name: "Findings", description: &description, is_open: true, ..Frame::default() },
+    );
     if matching == 0 {
         canvas.line(
             left,

@@ -1,6 +1,8 @@
 //! Draws the header line and the findings banner.
 
+use dynamo_client::verdict::Standing;
 use ratatui::layout::Rect;
+use ratatui::text::Span;
 
 use super::canvas::split;
 use crate::state::clock::Mode;
@@ -8,14 +10,27 @@ use crate::stats::freshness::Freshness;
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::paint::{put, truncate_to, width};
+use crate::tui::widget::paint::{fit, put, truncate_to, width};
 use crate::view::canvas::Canvas;
 
 /// Longer filters are truncated, to leave room for the rest of the header.
 const FILTER_WIDTH_MAX: u16 = 16;
 
-/// A header segment: its drop order (highest first), text and role.
-type Segment = (u8, String, Role);
+/// The space between two segments.
+const GAP: &str = "  ";
+
+/// A part of the header.
+struct Segment {
+    /// On a narrow screen, the highest is dropped first.
+    drop_order: u8,
+    spans: Vec<Span<'static>>,
+}
+
+impl Segment {
+    fn width(&self) -> u16 {
+        fit(self.spans.iter().map(Span::width).sum::<usize>() + GAP.len())
+    }
+}
 
 /// Draws the header and banner, and returns the area below.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
@@ -26,91 +41,95 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
 }
 
 fn draw_header(canvas: &mut Canvas<'_>, area: Rect) {
+    let (clock, role) = clock(canvas);
+    let available = area.width.saturating_sub(width(&clock) + 1);
+    put(canvas.buf, area, (available, 0), &clock, canvas.skin.style(role));
     let mut segments = segments(canvas);
-    let total_width = |segments: &[Segment]| {
-        segments.iter().map(|(_, text, _)| width(text).saturating_add(2)).fold(0, u16::saturating_add)
-    };
-    while total_width(&segments) > area.width.saturating_add(1) && segments.len() > 1 {
-        let Some(least) = segments.iter().map(|(rank, ..)| *rank).max() else { return };
-        let Some(position) = segments.iter().rposition(|(rank, ..)| *rank == least) else { return };
+    while segments.iter().map(Segment::width).fold(1, u16::saturating_add) > available {
+        let least = segments.iter().enumerate().max_by_key(|(_, segment)| segment.drop_order);
+        let Some((position, _)) = least else { return };
         segments.remove(position);
     }
-    let mut x = 1;
-    for (_, text, role) in &segments {
-        let text = truncate_to(text, area.width.saturating_sub(x), canvas.skin.glyphs.ellipsis());
-        x = put(canvas.buf, area, (x, 0), &text, canvas.skin.style(*role)).saturating_add(2);
-    }
+    let spans = segments.into_iter().flat_map(|segment| segment.spans.into_iter().chain([GAP.into()]));
+    canvas.spans(Rect { width: available, ..area }, [" ".into()].into_iter().chain(spans).collect());
 }
 
 fn segments(canvas: &Canvas<'_>) -> Vec<Segment> {
     let head = &canvas.model.head;
+    let skin = canvas.skin;
+    let plain = |drop_order, text: String, role| Segment { drop_order, spans: vec![skin.span(text, role)] };
+    let rate = |rate, unit| Segment {
+        drop_order: 4,
+        spans: vec![skin.span(text::rate(Some(rate)), Role::Text), skin.span(unit, Role::Dim)],
+    };
     let name = head.cluster.clone().unwrap_or_else(|| format!("({})", head.profile));
-    let mut segments = vec![(9, "dynamo-top".to_owned(), Role::Dim)];
+    let mut segments = vec![plain(5, name, Role::Title)];
     if head.is_demo {
-        segments.push((0, "DEMO".to_owned(), Role::Warn));
+        segments.push(plain(0, "DEMO".to_owned(), Role::Accent));
     }
-    segments.extend([(3, name, Role::Title), clock(canvas)]);
     if head.nodes > 0 {
-        segments.extend(node_counts(canvas));
+        segments.push(node_count(canvas));
     }
-    if let Some(version) = head.ring_version {
-        segments.push((5, format!("ring {version}"), Role::Text));
-    }
+    segments.extend(head.gets_per_s.map(|gets| rate(gets, " get/s")));
+    segments.extend(head.puts_per_s.map(|puts| rate(puts, " put/s")));
+    segments.extend(head.failures_per_s.map(|failures| {
+        if failures > 0.0 {
+            plain(1, format!("{} errors/s", text::rate(Some(failures))), Role::Bad)
+        } else {
+            Segment { drop_order: 6, ..rate(0.0, " errors/s") }
+        }
+    }));
     if let Some([n, r, w]) = head.quorum {
         segments.push(match head.n_target {
-            Some(target) => (2, format!("N{n}->{target} R{r} W{w}"), Role::Transfer),
-            None if head.local_quorums => (6, format!("N{n} R{r} W{w} per zone"), Role::Text),
-            None => (6, format!("N{n} R{r} W{w}"), Role::Text),
+            Some(target) => plain(2, format!("N{n}->{target} R{r} W{w}"), Role::Transfer),
+            None if head.local_quorums => plain(7, format!("N{n} R{r} W{w} per zone"), Role::Dim),
+            None => plain(7, format!("N{n} R{r} W{w}"), Role::Dim),
         });
     }
-    let ops = head.gets_per_s.zip(head.puts_per_s);
-    if let Some((gets, puts)) = ops {
-        let (gets, puts) = (text::amount(Some(gets)), text::amount(Some(puts)));
-        // Use a fixed width, so that other segments do not flicker as the numbers change.
-        segments.push((4, format!("{gets:>4} get/s {puts:>4} put/s"), Role::Text));
-    }
-    if let Some(rate) = head.failures_per_s.filter(|rate| *rate > 0.0) {
-        segments.push((1, format!("{} fail/s", text::amount(Some(rate))), Role::Bad));
-    }
+    segments.extend(head.ring_version.map(|version| plain(8, format!("ring {version}"), Role::Dim)));
     if let Some(at_ms) = head.baseline_ms {
-        segments.push((2, format!("vs {}", text::time(at_ms, canvas.zone)), Role::Baseline));
+        segments.push(plain(2, format!("vs {}", text::time(at_ms, canvas.zone)), Role::Baseline));
     }
     if let Some(filter) = canvas.ui.active_filter() {
-        let filter = truncate_to(filter, FILTER_WIDTH_MAX, canvas.skin.glyphs.ellipsis());
-        segments.push((1, format!("/{filter}"), Role::Accent));
+        let filter = truncate_to(filter, FILTER_WIDTH_MAX, skin.glyphs.ellipsis());
+        segments.push(plain(1, format!("/{filter}"), Role::Accent));
     }
-    segments.push((8, format!("{:.1}s", head.delay_s), Role::Dim));
     if let (Some(cost), true) = (head.cost, canvas.ui.shows_usage) {
         let memory = text::count(Some(cost.resident_bytes));
-        segments.push((2, format!("cpu {:.1}% mem {memory}", cost.cpu_percent), Role::Dim));
+        let usage = format!("every {:.1}s cpu {:.1}% mem {memory}", head.delay_s, cost.cpu_percent);
+        segments.push(plain(2, usage, Role::Dim));
     }
     segments
 }
 
-/// The segment that shows the mode, with the displayed time or the age of the data.
-fn clock(canvas: &Canvas<'_>) -> Segment {
+/// The mode, with the displayed time or the age of the data.
+fn clock(canvas: &Canvas<'_>) -> (String, Role) {
     let head = &canvas.model.head;
     let time =
         if head.at_ms == 0 { String::new() } else { format!(" {}", text::time(head.at_ms, canvas.zone)) };
     let age = head.age_ms.map(|age| format!(" {}", text::duration(age))).unwrap_or_default();
     match (head.mode, head.freshness) {
-        (Mode::Frozen, _) => (0, format!("FROZEN{time}"), Role::Accent),
-        (Mode::Live, Freshness::Live) if head.is_replay => (0, format!("REPLAY{time}"), Role::Accent),
-        (Mode::Live, Freshness::Live) => (0, format!("LIVE{time}"), Role::Good),
-        (Mode::Live, Freshness::Stale) => (0, format!("STALE{age}"), Role::Warn),
-        (Mode::Live, Freshness::Down) => (0, format!("DOWN{age}"), Role::Bad),
+        (Mode::Frozen, _) => (format!("FROZEN{time}"), Role::Accent),
+        (Mode::Live, Freshness::Live) if head.is_replay => (format!("REPLAY{time}"), Role::Accent),
+        (Mode::Live, Freshness::Live) => (format!("LIVE{time}"), Role::Text),
+        (Mode::Live, Freshness::Stale) => (format!("STALE{age}"), Role::Warn),
+        (Mode::Live, Freshness::Down) => (format!("DOWN{age}"), Role::Bad),
     }
 }
 
-fn node_counts(canvas: &Canvas<'_>) -> Vec<Segment> {
-    let head = &canvas.model.head;
-    let s = if head.nodes == 1 { "" } else { "s" };
-    let mut segments = vec![(2, format!("{} node{s}: {} up", head.nodes, head.up), Role::Text)];
-    if head.stale > 0 {
-        segments.push((2, format!("{} stale", head.stale), Role::Warn));
-    }
-    if head.down > 0 {
-        segments.push((1, format!("{} down", head.down), Role::Bad));
-    }
-    segments
+/// The lamp is green only if every node is up and no verdict is in doubt.
+fn node_count(canvas: &Canvas<'_>) -> Segment {
+    let model = canvas.model;
+    let head = &model.head;
+    let lamp = canvas.skin.glyphs.lamp();
+    let standing = model.writes.verdict.standing().max(model.reads.verdict.standing());
+    let role = if head.down > 0 || standing == Standing::Missed {
+        Role::Bad
+    } else if head.up < head.nodes || standing == Standing::Uncertain {
+        Role::Warn
+    } else {
+        Role::Good
+    };
+    let count = format!(" {} of {} up", head.up, head.nodes);
+    Segment { drop_order: 0, spans: vec![canvas.skin.span(lamp, role), canvas.skin.span(count, Role::Text)] }
 }

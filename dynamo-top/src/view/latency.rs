@@ -1,12 +1,17 @@
-//! Draws latency heat maps, acknowledgement ranks and each replica's share of completed quorums.
+//! Draws the latency pane: heat maps, acknowledgement ranks and each replica's share of completed quorums.
+
+pub mod chart;
 
 use std::collections::BTreeSet;
 
 use dynamo_client::findings::Check;
+use dynamo_client::verdict::Standing;
 use ratatui::layout::Rect;
+use ratatui::text::Span;
 use ratatui::widgets::Widget;
 
-use super::canvas::{Canvas, below, split, split_left};
+use super::canvas::{Canvas, Frame, rows, split, split_left};
+use super::conditional;
 use crate::model::axis::{Axis, Marker};
 use crate::model::latency::{Latency, is_bottleneck};
 use crate::state::event_log::EntryKind;
@@ -21,54 +26,52 @@ use crate::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use crate::tui::widget::paint::{number, put, width};
 use crate::tui::widget::ranks::{Decider, Rank, Ranks};
 
-/// The paper's target for the 99.9th percentile.
-const TARGET_US: u64 = 300_000;
-
 /// The spacing of time labels.
 const TICK_COLUMNS: usize = 15;
 
-/// The title, three rows of cells, the time axis and the legend.
-const HEIGHT_WITH_LEGEND: u16 = 6;
+/// Three rows of cells, the time axis and the legend.
+const HEIGHT_WITH_LEGEND: u16 = 5;
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let area = super::conditional::draw(canvas, area, 5);
-    let (first, second) = (canvas.ui.kind, canvas.ui.kind.other());
-    if area.height < 14 {
-        return section(canvas, area, first);
-    }
-    let ranks_height = (canvas.model.nodes.rows.len() + 6).min(12);
-    let (maps, bottom) = split(area, area.height - super::canvas::rows(ranks_height).min(area.height / 3));
-    let (upper, lower) = if maps.height >= 16 { split(maps, maps.height / 2) } else { (maps, Rect::ZERO) };
-    section(canvas, upper, first);
-    if !lower.is_empty() {
+    let has_conditional = canvas.model.conditional.is_some() && area.height >= 3 * conditional::HEIGHT;
+    let (area, last) = split(area, area.height - if has_conditional { conditional::HEIGHT } else { 0 });
+    let first = canvas.ui.kind;
+    let second = first.other();
+    let wanted = rows(canvas.model.nodes.rows.len() + 6).min(13);
+    let ranks_height = if area.height < 14 { 0 } else { wanted.min(area.height * 2 / 5) };
+    let (maps, bottom) = split(area, area.height - ranks_height);
+    if maps.width >= 116 && maps.height < 32 {
+        let (left, right) = split_left(maps, maps.width / 2);
+        section(canvas, left, first);
+        section(canvas, right, second);
+    } else if maps.height >= 20 {
+        let (upper, lower) = split(maps, maps.height / 2);
+        section(canvas, upper, first);
         section(canvas, lower, second);
+    } else {
+        section(canvas, maps, first);
     }
-    let (left, right) = split_left(bottom, if bottom.width >= 100 { bottom.width / 2 } else { bottom.width });
+    let (left, right) = split_left(bottom, if bottom.width >= 78 { bottom.width / 2 } else { bottom.width });
     ranks(canvas, left, first);
-    if right.width >= 20 {
-        ranks(canvas, right, second);
-    }
+    ranks(canvas, right, second);
+    conditional::section(canvas, last);
 }
 
-/// Draws one titled heat map.
-pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
+/// Draws one framed heat map.
+fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
-    let area = draw_legend(canvas, area, latency);
-    let name = kind.pick("READ LATENCY", "WRITE LATENCY");
-    let available = area.width.saturating_sub(width(name) + 6);
-    let (description, (mut verdict, role)) = match readout(canvas, area, latency) {
-        Some(readout) => (readout, (String::new(), Role::Text)),
-        None => (headline(latency), verdict(latency)),
-    };
-    if width(&description) + width(&verdict) > available {
-        verdict.clear();
-    }
-    let rest = canvas.title(area, Pane::Latency, name, &format!("{description}{verdict}"), "");
-    put(canvas.buf, area, (width(name) + 4 + width(&description), 0), &verdict, canvas.skin.style(role));
+    let name = kind.pick("Read latency", "Write latency");
+    let note = verdict(canvas, kind, area.width.saturating_sub(width(name) + 6));
+    let inner = canvas.frame(area, Pane::Latency, Frame { name, note, ..Frame::default() });
+    let (figures, rest) = split(inner, (inner.height > HEIGHT_WITH_LEGEND).into());
+    let rest = draw_legend(canvas, rest, latency);
+    let text = readout(canvas, rest, latency).unwrap_or_else(|| headline(latency));
+    canvas.line(figures, &format!(" {text}"), Role::Text);
     with_map(canvas, latency, |canvas, map| {
         map.render(rest, canvas.buf);
-        let (plan, unknown) = (map.plan(rest), latency.columns.len() - map.columns.len());
+        let plan = map.plan(rest);
+        let unknown = latency.columns.len() - map.columns.len();
         canvas.hits.add(plan.cells, Target::Heat { plan, unknown });
         let corner = Rect { x: rest.x, width: plan.axis.x - rest.x, ..plan.axis };
         let step = format!("{}/col", text::period(canvas.model.axis.step_ms));
@@ -115,12 +118,11 @@ fn marker_role(kind: EntryKind) -> Role {
 /// Describes the cell under the cursor, if there is one.
 fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<String> {
     let row = canvas.ui.row.filter(|_| canvas.ui.focused() == Pane::Latency)?;
-    let inner = below(area, 1);
     let mut label = None;
     with_map(canvas, latency, |_, map| {
-        let row = row.min(map.plan(inner).rows.count().saturating_sub(1));
+        let row = row.min(map.plan(area).rows.count().saturating_sub(1));
         let column = map.columns.len().saturating_sub(1);
-        let reading = map.read(inner, Cursor { column, row: Some(row) });
+        let reading = map.read(area, Cursor { column, row: Some(row) });
         let bound = |us: f64| text::with_unit(text::short_millis(us));
         let count = reading.count.map_or_else(|| "no data".to_owned(), |count| text::amount(Some(count)));
         label = Some(format!("{} to {}: {count}", bound(reading.low_us), bound(reading.high_us)));
@@ -128,11 +130,21 @@ fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<Str
     label
 }
 
-/// Whether 99.9% of the requests meet the paper's target.
-fn verdict(latency: &Latency) -> (String, Role) {
-    let Some(us) = latency.p999_us else { return (String::new(), Role::Dim) };
-    let (word, role) = if us <= TARGET_US { ("within", Role::Good) } else { ("OVER", Role::Bad) };
-    (format!("  p99.9 {}, {word} {}", text::millis(Some(us)), text::millis(Some(TARGET_US))), role)
+/// The longest wording of a verdict that fits in `available` columns. A doubt is never what is left out.
+pub fn verdict(canvas: &Canvas<'_>, kind: OpKind, available: u16) -> Span<'static> {
+    let verdict = &canvas.model.latency(kind).verdict;
+    let glyphs = canvas.skin.glyphs;
+    let (sign, role) = match verdict.standing() {
+        Standing::Idle => return canvas.skin.span(verdict.to_string(), Role::Dim),
+        Standing::Met => (glyphs.tick(), Role::Good),
+        Standing::Uncertain => ('!', Role::Warn),
+        Standing::Missed => (glyphs.cross(), Role::Bad),
+    };
+    let mut wordings = vec![verdict.to_string()];
+    wordings.extend(verdict.doubt().or(verdict.percent()));
+    wordings.extend(verdict.doubts.first().map(|doubt| doubt.reason.words().to_owned()));
+    let fitting = wordings.iter().find(|text| width(text) + 2 <= available);
+    canvas.skin.span(fitting.map_or(sign.to_string(), |text| format!("{sign} {text}")), role)
 }
 
 /// The threshold of the `objective` finding, if it is within the chart's range.
@@ -143,17 +155,19 @@ fn alert_line_us(latency: &Latency) -> Option<f64> {
 
 /// The percentiles and their window.
 fn headline(latency: &Latency) -> String {
-    let was = |before: Option<u64>| {
-        before.map(|us| format!(" (was {})", text::millis(Some(us)))).unwrap_or_default()
-    };
     format!(
-        "(ms, last {}) p50 {}{}  p99 {}{}",
+        "p50 {}  p99 {}  p99.9 {}  last {}",
+        compared(latency.p50_us, latency.baseline_p50_us),
+        compared(latency.p99_us, latency.baseline_p99_us),
+        text::latency(latency.p999_us),
         text::period(latency.window_ms),
-        text::millis(latency.p50_us),
-        was(latency.baseline_p50_us),
-        text::millis(latency.p99_us),
-        was(latency.baseline_p99_us),
     )
+}
+
+/// A latency, and that of the baseline if there is one.
+fn compared(us: Option<u64>, baseline_us: Option<u64>) -> String {
+    let before = baseline_us.map(|us| format!(" (was {})", text::latency(Some(us))));
+    text::latency(us) + &before.unwrap_or_default()
 }
 
 fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut Canvas<'_>, &Heatmap<'_>)) {
@@ -206,11 +220,11 @@ fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
 }
 
 /// Draws acknowledgement latency by rank and each replica's share of completed quorums.
-pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
-    let name = kind.pick("READ RESPONSES", "WRITE ACKS");
+fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
+    let name = kind.pick("Read responses", "Write acks");
     let over = text::period(canvas.model.latency(kind).window_ms);
-    let description = format!("(p50, p99 ms; last {over})");
-    let rest = canvas.title(area, Pane::Latency, name, &description, "");
+    let description = format!("p50, p99 in ms; last {over}");
+    let rest = canvas.title(area, Pane::Latency, name, &description);
     let latency = canvas.model.latency(kind);
     let labels: Vec<String> = latency.ranks.iter().map(|rank| ordinal(rank.rank)).collect();
     let us = |us: Option<u64>| us.map(number);

@@ -100,6 +100,12 @@ impl Listing {
         shown.get(ui.line).or(shown.last()).copied()
     }
 
+    /// The title as the screen shows it.
+    pub fn name(&self) -> String {
+        let (first, rest) = self.title.split_at(self.title.len().min(1));
+        first.to_owned() + &rest.to_lowercase()
+    }
+
     /// Draws only the table, in its default order and without a selection.
     pub fn draw_rows(&self, canvas: &mut Canvas<'_>, area: Rect) {
         let cells: Vec<_> = self.rows.iter().map(|row| row.cells(canvas.zone)).collect();
@@ -132,7 +138,7 @@ impl Row {
 /// Draws the listing of a pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
     let listing = Listing::of(canvas.model, pane, canvas.zone);
-    let rest = canvas.title(area, pane, listing.title, &listing.description, "");
+    let rest = canvas.title(area, pane, &listing.name(), &listing.description);
     let rest = lines(canvas, rest, &listing.summary, Role::Text);
     let shown: Vec<&Row> =
         listing.shown(canvas.ui).iter().filter_map(|index| listing.rows.get(*index)).collect();
@@ -161,7 +167,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
 /// Draws the first rows of a pane's listing inside another pane.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
     let listing = Listing::of(canvas.model, pane, canvas.zone);
-    let rest = canvas.title(area, pane, listing.title, &listing.description, &format!(":{}", pane.name()));
+    let rest = canvas.title(area, pane, &listing.name(), &listing.description);
     if listing.rows.is_empty() {
         lines(canvas, rest, &[listing.empty], Role::Dim);
     } else {

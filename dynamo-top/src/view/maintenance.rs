@@ -42,7 +42,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     draw_hints(canvas, hints);
     draw_repair(canvas, comparisons);
     if right.width >= 20 {
-        let (rates, held) = split(right, rows(canvas.model.maintenance.rates.len() + 1));
+        let (rates, held) = split(right, rows(canvas.model.maintenance.rates.len() + 2));
         draw_rates(canvas, rates);
         draw_backlog(canvas, held);
     }
@@ -51,7 +51,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 fn draw_hints(canvas: &mut Canvas<'_>, area: Rect) {
     let maintenance = &canvas.model.maintenance;
     let description = maintenance.hints_total.map(|hints| format!("{} pending", text::count(Some(hints))));
-    let rest = canvas.title(area, Pane::Maintenance, "HINTED HANDOFF", &description.unwrap_or_default(), "");
+    let rest = canvas.title(area, Pane::Maintenance, "Hinted handoff", &description.unwrap_or_default());
     if maintenance.hints.is_empty() {
         let reason = if maintenance.hints_total.is_some() {
             " no pending hints"
@@ -75,7 +75,7 @@ fn hint(row: &HintRow) -> Vec<Cell> {
 }
 
 fn draw_repair(canvas: &mut Canvas<'_>, area: Rect) {
-    let rest = canvas.title(area, Pane::Maintenance, "ANTI-ENTROPY", "(partitions since startup)", "");
+    let rest = canvas.title(area, Pane::Maintenance, "Anti-entropy", "(partitions since startup)");
     let comparisons =
         canvas.model.maintenance.comparisons.iter().filter(|row| canvas.ui.matches_filter(&row.node));
     let cells: Vec<Vec<Cell>> = comparisons.map(repair_row).collect();
@@ -95,7 +95,7 @@ fn repair_row(row: &RepairRow) -> Vec<Cell> {
 }
 
 fn draw_rates(canvas: &mut Canvas<'_>, area: Rect) {
-    let mut rest = canvas.title(area, Pane::Maintenance, "CLUSTER RATES", "(per second)", "");
+    let mut rest = canvas.title(area, Pane::Maintenance, "Cluster rates", "(per second)");
     for (id, rate) in &canvas.model.maintenance.rates {
         let role = if rate.is_some_and(|rate| rate > 0.0) { Role::Text } else { Role::Dim };
         rest = canvas.line(rest, &format!(" {:<20}{:>6}", rate_label(id), text::amount(*rate)), role);
@@ -104,7 +104,7 @@ fn draw_rates(canvas: &mut Canvas<'_>, area: Rect) {
 
 fn draw_backlog(canvas: &mut Canvas<'_>, area: Rect) {
     let maintenance = &canvas.model.maintenance;
-    let mut rest = canvas.title(area, Pane::Maintenance, "BACKLOG", "", "");
+    let mut rest = canvas.title(area, Pane::Maintenance, "Backlog", "");
     let lines = [
         format!(" keys with siblings  {:>6}", text::count(maintenance.conflicts)),
         format!(" quarantined records {:>6}", text::count(maintenance.quarantined)),

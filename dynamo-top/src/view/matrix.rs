@@ -4,7 +4,7 @@ use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 use shared::wire::status::Liveness;
 
-use super::canvas::{Canvas, rows, split};
+use super::canvas::{Canvas, FRAME_ROWS, rows, split};
 use crate::model::matrix::Cell as PairStats;
 use crate::text;
 use crate::tui::pane::Pane;
@@ -14,7 +14,7 @@ use crate::tui::widget::paint::number;
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let wanted = rows(canvas.model.matrix.names.len() + 2);
+    let wanted = rows(canvas.model.matrix.names.len()) + FRAME_ROWS;
     let latency_height = if area.height >= wanted.saturating_mul(2) { wanted } else { area.height };
     let (upper, lower) = split(area, latency_height.max(area.height.saturating_sub(wanted)));
     latencies(canvas, upper);
@@ -25,7 +25,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 
 fn latencies(canvas: &mut Canvas<'_>, area: Rect) {
     let matrix = &canvas.model.matrix;
-    let (latencies, kind) = canvas.ui.kind.pick((&matrix.reads, "READ"), (&matrix.writes, "WRITE"));
+    let (latencies, kind) = canvas.ui.kind.pick((&matrix.reads, "reads"), (&matrix.writes, "writes"));
     let (row, column) = canvas.ui.cell;
     let under = latencies.get(row).and_then(|row| row.get(column)).copied().flatten();
     let name = |position: usize| matrix.names.get(position).map_or("?", String::as_str);
@@ -40,8 +40,8 @@ fn latencies(canvas: &mut Canvas<'_>, area: Rect) {
             cell.decides_share * 100.0
         )
     });
-    let title = format!("REPLICA {kind}S");
-    let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{cursor_text}"), "");
+    let title = format!("Replica {kind}");
+    let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{cursor_text}"));
     let slowest = latencies.iter().flatten().flatten().map(net_p99_us).max().unwrap_or(0).max(1);
     let cells: Vec<Vec<Cell>> =
         latencies.iter().map(|row| row.iter().map(|cell| shown(*cell, slowest)).collect()).collect();
@@ -72,7 +72,7 @@ fn shown(cell: Option<PairStats>, slowest_us: u64) -> Cell {
 }
 
 fn seen(canvas: &mut Canvas<'_>, area: Rect) {
-    let rest = canvas.title(area, Pane::Matrix, "PEER STATUS", "U up, s suspect, D down, ? unknown", "");
+    let rest = canvas.title(area, Pane::Matrix, "Peer status", "U up, s suspect, D down, ? unknown");
     let nodes = &canvas.model.nodes;
     let names: Vec<String> = nodes.rows.iter().map(|row| row.name.clone()).collect();
     let cell = |row: usize, (column, liveness): (usize, &Option<Liveness>)| {

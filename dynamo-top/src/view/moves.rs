@@ -45,6 +45,12 @@ pub fn command(model: &Model) -> String {
     }
 }
 
+/// Whether anything is staged, moving or paused.
+pub fn is_active(model: &Model) -> bool {
+    let moves = &model.moves;
+    moves.running().is_some() || moves.is_paused || !moves.staged.is_empty() || !moves.background.is_empty()
+}
+
 /// Draws the staged plan, operations and transfers.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let moves = &canvas.model.moves;
@@ -59,7 +65,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
         None => String::new(),
     };
     let description = format!("{rate}{share}{}{paused}", limit.unwrap_or_default());
-    let mut rest = canvas.title(area, Pane::Moves, "PARTITION MOVES", description.trim_start(), "");
+    let mut rest = canvas.title(area, Pane::Moves, "Partition moves", description.trim_start());
     if moves.partitions_at_once.is_none() {
         rest = canvas.line(rest, " no plan or operation data for this time", Role::Dim);
     } else if moves.staged.is_empty() && moves.operations.is_empty() && moves.background.is_empty() {
@@ -81,8 +87,9 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 /// Draws the rate, time remaining and limit of background work; returns the area below.
-pub fn background(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+fn background(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     let lines = canvas.model.moves.background.iter().flat_map(Activity::lines);
+    let lines = lines.flat_map(|line| super::findings::wrap_text(&line, area.width.saturating_sub(1)));
     lines.fold(area, |rest, line| canvas.line(rest, &format!(" {line}"), Role::Transfer))
 }
 
@@ -115,7 +122,7 @@ fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow)
 fn transfer(transfer: &TransferRow) -> Vec<Cell> {
     #[expect(clippy::cast_precision_loss, reason = "a bar")]
     let (done, all) = (transfer.bytes as f64, transfer.bytes_expected.max(transfer.bytes).max(1) as f64);
-    let bar = Amounts { owned: Some(all), load: Some(done), target: None, full: all };
+    let bar = Amounts { load: Some(done), fair: None, full: all };
     vec![
         Cell::text(transfer.partition.to_string()),
         Cell::text(transfer.stage_label()).role(if transfer.reason.is_some() {

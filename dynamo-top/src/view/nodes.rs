@@ -1,21 +1,22 @@
 //! Draws the node table and the details of the selected node.
 
 use ratatui::layout::Rect;
+use ratatui::text::Span;
+use shared::wire::service::TARGET_US;
 
-use super::canvas::{Canvas, below, rows, split};
+use super::canvas::{Canvas, FRAME_ROWS, Frame, below, rows, split, split_left};
 use super::help::GLOSSARY;
-use super::overview;
 use super::value::Value;
+use super::{listing, zones};
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
-use crate::state::node::SPAN_S;
 use crate::stats::freshness::Freshness;
 use crate::text;
 use crate::tui::mouse::Target;
 use crate::tui::pane::{NODE_COLUMNS, Pane};
 use crate::tui::theme::Role;
-use crate::tui::widget::bullet::{Amounts, Bullet};
+use crate::tui::widget::bullet::{Amounts, TOLERANCE};
 use crate::tui::widget::paint::width;
 use crate::tui::widget::table::{Cell, Column, Content, Hit, order};
 
@@ -23,38 +24,54 @@ use crate::tui::widget::table::{Cell, Column, Content, Hit, order};
 const OVERVIEW_COLUMNS: [&str; 12] = [
     "NODE",
     "STATE",
-    "LOAD/TARGET",
-    "served/s",
+    "SERVED/S",
+    "LOAD",
+    "REPLY-P99",
     "ZONE",
-    "put-p99",
-    "get-p99",
     "WAITED-ON",
+    "TREND",
     "HINTS",
-    "fail/s",
+    "FAIL/S",
     "STORED",
     "CPU%",
 ];
 
-/// The overview always has room for this many nodes, so they can keep their places.
-pub(super) const ROWS_MIN: u16 = 4;
+/// An overview of up to this many nodes keeps them in their places, since all are visible.
+const UNSORTED_MAX: usize = 4;
 
-/// Draws the full-screen pane: the table, its legend and the selected node's details.
+/// The rows of the selected node's details.
+const DETAIL_HEIGHT: u16 = 6;
+
+/// Quorums wait for a node if it completes this multiple of an even share.
+const WAITED_ON_FACTOR: f64 = 1.5;
+
+/// Draws the full-screen pane: the table, the selected node's details, and what else fits.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let selected = selected(canvas.model, canvas.ui);
-    let detail_height = if area.height >= 16 && selected.is_some() { 5 } else { 0 };
-    let (upper, lower) = split(area, area.height - detail_height);
-    let (table, spare) = split(upper, rows(canvas.model.nodes.rows.len().max(1) + 2));
-    let spare = super::zones::section(canvas, spare, 0);
-    section(canvas, table);
-    let spare = overview::clients_and_buckets(canvas, spare);
-    if spare.height > rows(GLOSSARY.len()) {
-        GLOSSARY
-            .iter()
-            .fold(below(spare, 1), |rest, line| canvas.line(rest, &format!("  {line}"), Role::Dim));
-    }
-    if let (Some(row), true) = (selected, detail_height > 0) {
-        let rest = canvas.title(lower, Pane::Nodes, &row.name, &row.address, "");
+    let model = canvas.model;
+    let selected = selected(model, canvas.ui).filter(|_| area.height >= 16);
+    let (upper, lower) = split(area, area.height - selected.map_or(0, |_| DETAIL_HEIGHT));
+    let (table, mut spare) = split(upper, rows(model.nodes.rows.len().max(1) + 1).saturating_add(FRAME_ROWS));
+    section(canvas, table, &[]);
+    if let Some(row) = selected {
+        let rest = canvas.title(lower, Pane::Nodes, &row.name, &row.address);
         draw_selected(canvas, rest, row);
+    }
+    if zones::height(model) > 0 && spare.height > FRAME_ROWS {
+        let links;
+        (links, spare) = split(spare, zones::height(model));
+        zones::section(canvas, links);
+    }
+    let clients = model.clients.as_ref().map_or(0, |clients| clients.rows.len());
+    let listed = clients.max(model.buckets.as_ref().map_or(0, |buckets| buckets.rows.len()));
+    if listed > 0 && spare.height > FRAME_ROWS {
+        let band;
+        (band, spare) = split(spare, rows(listed).saturating_add(FRAME_ROWS));
+        let (left, right) = split_left(band, band.width / 5 * 3);
+        listing::section(canvas, left, Pane::Clients);
+        listing::section(canvas, right, Pane::Buckets);
+    }
+    if spare.height >= rows(GLOSSARY.len()) {
+        GLOSSARY.iter().fold(spare, |rest, line| canvas.line(rest, &format!("  {line}"), Role::Dim));
     }
 }
 
@@ -63,81 +80,113 @@ pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
     model.nodes.rows.iter().find(|row| Some(&row.address) == ui.node.as_ref())
 }
 
-/// Draws the titled table.
-pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
-    let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
-    // Omit the title if only the rows fit.
-    let rest = if area.height >= 3 {
-        canvas.title(area, Pane::Nodes, "NODES", &summary(canvas, area.width), &legend)
-    } else {
-        area
-    };
+/// Draws the framed table. `remark` gets the last row, and a spare row says what quorums wait for.
+pub fn section(canvas: &mut Canvas<'_>, area: Rect, remark: &[Span<'static>]) {
     let shown = ordered(canvas.model, canvas.ui);
-    let full = full(canvas.model);
-    let rows: Vec<Vec<Cell>> = shown.iter().map(|row| cells(row, full)).collect();
+    let has_remark = !remark.is_empty() && area.height > 2 * FRAME_ROWS;
+    let room = usize::from(area.height.saturating_sub(FRAME_ROWS + u16::from(has_remark)));
+    let hidden = shown.len().saturating_sub(room);
+    let skew = canvas.model.nodes.skew.map(|skew| format!("load skew {skew:.2}")).unwrap_or_default();
+    let frame = Frame {
+        name: "Nodes",
+        description: &sites(canvas.model),
+        note: canvas.skin.span(skew, Role::Dim),
+        footnote: canvas
+            .skin
+            .span(if hidden > 0 { format!("{hidden} more") } else { String::new() }, Role::Dim),
+        is_open: false,
+    };
+    // Omit the title if only the rows fit.
+    let inner = if area.height >= 3 { canvas.frame(area, Pane::Nodes, frame) } else { area };
+    let mut remarks = Vec::new();
+    if room > shown.len().max(1) {
+        remarks.push(waited_on(canvas));
+    }
+    if has_remark {
+        remarks.push(remark.to_vec());
+    }
+    let (table, lines) = split(inner, inner.height - rows(remarks.len()));
+    remarks.into_iter().fold(lines, |rest, spans| canvas.spans(rest, spans));
+
+    let scales = Scales::of(canvas.model);
+    let rows: Vec<Vec<Cell>> = shown.iter().map(|row| cells(row, scales)).collect();
     let selected = shown.iter().position(|row| Some(&row.address) == canvas.ui.node.as_ref());
-    if rows.is_empty() && rest.height > 1 {
+    let columns = columns(canvas, &shown, table.width);
+    canvas.table(table, &columns, &rows, (canvas.ui.sort, selected), |hit| match hit {
+        Hit::Heading(column) => Some(Target::Heading(column)),
+        Hit::Row(row) => shown.get(row).map(|row| Target::Node(row.address.clone())),
+    });
+    if rows.is_empty() {
         let reason = if canvas.ui.filter.is_empty() {
             " no nodes discovered yet"
         } else {
             " no nodes match the filter"
         };
-        canvas.line(below(rest, 1), reason, Role::Dim);
+        canvas.line(below(table, 1), reason, Role::Dim);
     }
-    let columns = columns(canvas, &shown, rest.width);
-    canvas.table(rest, &columns, &rows, (canvas.ui.sort, selected), |hit| match hit {
-        Hit::Heading(column) => Some(Target::Heading(column)),
-        Hit::Row(row) => shown.get(row).map(|row| Target::Node(row.address.clone())),
-    });
 }
 
-/// As many of the table's conclusions as fit in its title.
-fn summary(canvas: &Canvas<'_>, available: u16) -> String {
-    let Model { nodes, topology, .. } = canvas.model;
-    let highest = |figure: fn(&NodeRow) -> Option<f64>| {
-        let known =
-            nodes.rows.iter().rev().filter_map(|row| Some((figure(row).filter(|it| *it > 0.0)?, &row.name)));
-        known.max_by(|one, other| one.0.total_cmp(&other.0)).filter(|_| canvas.ui.pane == Pane::Overview)
-    };
-    let parts = [
-        highest(|row| row.served_per_s).map(|(_, name)| format!("busiest {name}")),
-        highest(|row| row.decides_share)
-            .map(|(share, name)| format!("{:.0}% of quorums wait for {name}", share * 100.0)),
-        nodes.skew.map(|skew| format!("load skew {skew:.2}")),
-        Some(topology.diameter_us())
-            .filter(|us| *us > 0)
-            .map(|us| format!("{} zones, RTT {}", topology.zones.len(), text::latency(Some(us)))),
-        Some(format!("last {SPAN_S}s")),
-    ];
-    let mut parts: Vec<_> = parts.into_iter().flatten().collect();
-    while parts.len() > 1 && width(&parts.join("; ")) > available.saturating_sub(11) {
-        parts.pop();
+/// The distance between zones, if there is any.
+fn sites(model: &Model) -> String {
+    match model.topology.diameter_us() {
+        0 => String::new(),
+        us => format!("{} zones, RTT {}", model.topology.zones.len(), text::latency(Some(us))),
     }
-    parts.join("; ")
+}
+
+/// Names a slow node first: quorums form without it, so the share of completed quorums points at a healthy one.
+fn waited_on(canvas: &Canvas<'_>) -> Vec<Span<'static>> {
+    let skin = canvas.skin;
+    let nodes = &canvas.model.nodes.rows;
+    let slow: Vec<_> = nodes.iter().filter(|row| row.is_slow).collect();
+    if let Some(slowest) = slow.iter().max_by_key(|row| row.reply_p99_us) {
+        let others =
+            if slow.len() > 1 { format!(" and {} more are", slow.len() - 1) } else { " is".to_owned() };
+        return vec![
+            skin.span(format!(" {}", slowest.name), Role::Warn),
+            skin.span(others + " slow.", Role::Dim),
+        ];
+    }
+    let shares =
+        nodes.iter().filter_map(|row| Some((row.decides_share.filter(|share| *share > 0.0)?, &row.name)));
+    let deciding = rows(shares.clone().count());
+    match shares.max_by(|one, other| one.0.total_cmp(&other.0)) {
+        Some((share, name)) if share * f64::from(deciding) > WAITED_ON_FACTOR => vec![
+            skin.span(format!(" {:.0}% of quorums wait for ", share * 100.0), Role::Dim),
+            skin.span(name, Role::Text),
+            skin.span(".", Role::Dim),
+        ],
+        Some(_) => vec![skin.span(" Quorums wait for no node in particular.", Role::Dim)],
+        None => Vec::new(),
+    }
 }
 
 /// The visible nodes in display order: down nodes first, then by zone and name. An overview that may be truncated has
-/// other unusual states next, and then the busiest.
+/// other unusual states next, and then those above their fair share.
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     let mut matching: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| matches_filter(row, ui)).collect();
     let Some(sort) = ui.sort else {
         matching.sort_by_key(|row| (row.freshness != Some(Freshness::Down), &row.zone));
-        if ui.pane == Pane::Overview && rows(matching.len()) > ROWS_MIN {
+        if ui.pane == Pane::Overview && matching.len() > UNSORTED_MAX {
             let state =
                 |row: &NodeRow| (row.freshness != Some(Freshness::Down), row.state == "UN" && !row.is_slow);
-            let load = |row: &NodeRow| row.served_per_s.unwrap_or(0.0);
+            // Nodes near their fair share keep their order, which noise would otherwise change every second.
+            let load = |row: &NodeRow| {
+                let excess = row.load_share.zip(row.target_share).map(|(load, fair)| load / fair);
+                excess.filter(|excess| *excess > TOLERANCE).unwrap_or(0.0)
+            };
             matching
                 .sort_by(|one, other| state(one).cmp(&state(other)).then(load(other).total_cmp(&load(one))));
         }
         return matching;
     };
-    let full = full(model);
-    let rows: Vec<Vec<Cell>> = matching.iter().map(|row| cells(row, full)).collect();
+    let scales = Scales::of(model);
+    let rows: Vec<Vec<Cell>> = matching.iter().map(|row| cells(row, scales)).collect();
     order(&rows, sort).into_iter().filter_map(|position| matching.get(position).copied()).collect()
 }
 
 /// Fits the text columns to their contents, and decides which columns a narrow screen drops.
-fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 24] {
+fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 25] {
     let mut columns = NODE_COLUMNS;
     let [name, state, .., cpu, memory, disk, free, read, write, zone, uptime] = &mut columns;
     let fit = |column: &mut Column, text: fn(&NodeRow) -> String| {
@@ -177,15 +226,30 @@ fn matches_filter(row: &NodeRow, ui: &Ui) -> bool {
     ui.matches_filter_any([row.name.as_str(), &row.address].into_iter().chain(row.zone.as_deref()))
 }
 
-/// The full-scale value of the bars: slightly above the largest share.
-fn full(model: &Model) -> f64 {
-    let shares = model.nodes.rows.iter().flat_map(|row| [row.owned_share, row.load_share, row.target_share]);
-    shares.flatten().fold(0.0, f64::max) * 1.1
+/// The values of a full bar and of the top of a sparkline, which all rows share.
+#[derive(Debug, Clone, Copy)]
+struct Scales {
+    load_share: f64,
+    served_per_s: f64,
 }
 
-fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
+impl Scales {
+    fn of(model: &Model) -> Self {
+        let rows = || model.nodes.rows.iter();
+        // Above the fair share too, so that the bars of an even cluster do not look full.
+        let shares = rows().flat_map(|row| [row.load_share, row.target_share.map(|share| share * 1.4)]);
+        Self {
+            load_share: shares.flatten().fold(0.0, f64::max),
+            served_per_s: rows().flat_map(|row| &row.series).flatten().copied().fold(0.0, f64::max),
+        }
+    }
+}
+
+fn cells(row: &NodeRow, scales: Scales) -> Vec<Cell> {
     let number = |value: Value| Cell::number(value.human(), value.sort_key());
-    let (rate, counted) = (|rate| number(Value::Rate(rate)), |count| number(Value::Count(count)));
+    let rate = |rate| Cell::number(text::rate(rate), rate);
+    let counted = |count| number(Value::Count(count));
+    let latency = |us| Cell::number(text::latency(us), Value::Us(us).sort_key());
     let (role, severity) = match row.freshness {
         Some(Freshness::Live) if row.is_slow => (Role::Warn, 2.5),
         Some(Freshness::Live) if row.state.ends_with('N') => (Role::Good, 0.0),
@@ -194,10 +258,10 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
         Some(Freshness::Stale) => (Role::Warn, 3.0),
         Some(Freshness::Down) => (Role::Bad, 4.0),
     };
-    let amounts = Amounts { owned: row.owned_share, load: row.load_share, target: row.target_share, full };
+    let amounts = Amounts { load: row.load_share, fair: row.target_share, full: scales.load_share };
     let bullet = Cell { content: Content::Bullet(amounts), role: Role::Text, key: row.load_share };
     let last = row.series.iter().rev().flatten().next().copied();
-    let series = Cell { content: Content::Spark(row.series.clone()), role: Role::Accent, key: last };
+    let trend = Content::Spark { values: row.series.clone(), top: scales.served_per_s };
     let hints = warn_if(counted(row.hints), row.hints.is_some_and(|hints| hints > 0));
     let failures = warn_if(rate(row.failures_per_s), row.failures_per_s.is_some_and(|rate| rate > 0.0));
     vec![
@@ -207,9 +271,11 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
         counted(row.stored_bytes),
         bullet,
         rate(row.served_per_s),
+        Cell { content: trend, role: Role::Dim, key: last },
+        warn_if(latency(row.reply_p99_us), row.reply_p99_us > Some(TARGET_US)),
         rate(row.ops_per_s),
-        number(Value::Us(row.write_p99_us)),
-        number(Value::Us(row.read_p99_us)),
+        latency(row.write_p99_us),
+        latency(row.read_p99_us),
         Cell::number(
             row.decides_share
                 .map_or_else(|| text::UNKNOWN.to_owned(), |share| format!("{:.0}%", share * 100.0)),
@@ -219,7 +285,6 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
         failures,
         rate(row.gets_per_s),
         rate(row.puts_per_s),
-        series,
         counted(row.conflicts),
         Cell::number(text::amount(row.cpu_share.map(|share| share * 100.0)), row.cpu_share),
         counted(row.resident_bytes),

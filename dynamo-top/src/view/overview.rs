@@ -1,147 +1,139 @@
-//! Lays out the overview in one column, or two on a large screen. Sections that do not fit are dropped, the
-//! node table last.
+//! Lays out the overview. The ring and the two charts keep their places whatever happens; other sections share
+//! the space that the node table leaves, and the bottom of a tall screen.
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Constraint, Layout, Rect};
 
-use super::canvas::{Canvas, rows, split, split_left};
-use super::{events, latency, listing, moves, nodes, ring, zones};
+use super::canvas::{Canvas, FRAME_ROWS, rows, split, split_left};
+use super::{conditional, events, latency, listing, moves, nodes, ring, zones};
 use crate::model::Model;
-use crate::model::scene::WIDE_COLUMNS;
 use crate::stats::op_kind::OpKind;
 use crate::tui::pane::Pane;
 
-/// The minimum width for the two-column layout.
-const TWO_COLUMNS_WIDTH: u16 = WIDE_COLUMNS + super::GUTTER_WIDTH;
+/// A smaller area has only the node table and the verdicts.
+const WIDTH_MIN: u16 = 56;
+const HEIGHT_MIN: u16 = 14;
 
-/// The minimum height for the two-column layout.
-const TWO_COLUMNS_HEIGHT: u16 = 26;
+/// The height of the charts, with their borders.
+const CHART_HEIGHT_MIN: u16 = 6;
+const CHART_HEIGHT_MAX: u16 = 16;
 
-/// Below this height, only the node table is shown.
-const HEIGHT_WITH_LATENCY: u16 = 9;
+/// The height of the ring, if that leaves a band of at least [`BAND_HEIGHT_MIN`] at the bottom.
+const RING_HEIGHT: u16 = 26;
+const BAND_HEIGHT_MIN: u16 = 6;
 
-/// Below this height, the ring is omitted.
-const HEIGHT_WITH_RING: u16 = 14;
+/// The least width of a section in that band.
+const SECTION_WIDTH: u16 = 64;
 
-/// The zones leave the heat map at least this many rows.
-const LATENCY_HEIGHT_MIN: u16 = 10;
+/// The busiest ranges get a table if this many fit.
+const RANGES_MIN: u16 = 2;
 
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let area = super::conditional::draw(canvas, area, HEIGHT_WITH_RING);
-    if area.width >= TWO_COLUMNS_WIDTH && area.height >= TWO_COLUMNS_HEIGHT {
-        return draw_two_columns(canvas, area);
-    }
-    let spare = area.height.saturating_sub(rows(2 * canvas.model.moves.background.len()));
-    let area = if spare >= HEIGHT_WITH_RING { moves::background(canvas, area) } else { area };
-    // One row per node, plus the title and headings.
-    let wanted = rows(canvas.model.nodes.rows.len()).saturating_add(2);
-    if area.height < HEIGHT_WITH_LATENCY {
-        return nodes::section(canvas, area);
-    }
-    if area.height < HEIGHT_WITH_RING {
-        let (upper, lower) = split(area, wanted.min(area.height.saturating_sub(6)).max(3));
-        nodes::section(canvas, upper);
-        return both_latencies(canvas, lower);
-    }
-    let ring_height = match area.height {
-        ..19 => 4,
-        19..32 => 6,
-        _ => ring::HEIGHT_WITH_MARKERS,
-    };
-    let (upper, rest) = split(area, ring_height);
-    let (middle, lower) = split(
-        rest,
-        wanted.min(rest.height.saturating_sub(6)).min((rest.height / 3).max(nodes::ROWS_MIN + 2)),
-    );
-    ring::section(canvas, upper);
-    nodes::section(canvas, middle);
-    let lower = zones::section(canvas, lower, LATENCY_HEIGHT_MIN);
-    both_latencies(canvas, lower);
+/// A node table that is cut short for them keeps this height.
+const NODES_HEIGHT_MIN: u16 = 14;
+
+/// What the overview shows where it has room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Section {
+    Moves,
+    Zones,
+    Conditional,
+    Events,
+    Listing(Pane),
 }
 
-/// The other kind of request gets a chart if there is room, and otherwise only its figures.
-fn both_latencies(canvas: &mut Canvas<'_>, area: Rect) {
-    let other = if area.height >= 16 { area.height / 2 } else { 1 };
-    let (upper, lower) = split(area, area.height.saturating_sub(other));
-    latency::section(canvas, upper, canvas.ui.kind);
-    latency::section(canvas, lower, canvas.ui.kind.other());
-}
-
-/// The ring and the events span both columns.
-fn draw_two_columns(canvas: &mut Canvas<'_>, area: Rect) {
-    let mut rest = area;
-    let [top, table, links, maps, acks, usage, log] = heights(canvas.model, area.height).map(|height| {
-        let band;
-        (band, rest) = split(rest, height);
-        band
-    });
-    let halves = |band| split_left(band, area.width / 2);
-    let ((writes, reads), (ranks, changes)) = (halves(maps), halves(acks));
-    let keys_width = if canvas.model.ring.keys.is_empty() { 0 } else { area.width / 3 };
-    let (table, keys) = split_left(table, area.width - keys_width);
-    ring::section(canvas, top);
-    ring::keys(canvas, keys, &canvas.model.ring.keys);
-    nodes::section(canvas, table);
-    zones::section(canvas, links, 0);
-    latency::section(canvas, writes, OpKind::Writes);
-    latency::section(canvas, reads, OpKind::Reads);
-    latency::ranks(canvas, ranks, canvas.ui.kind);
-    let moves = &canvas.model.moves;
-    if moves.running().is_some()
-        || moves.is_paused
-        || !moves.staged.is_empty()
-        || !moves.background.is_empty()
-    {
-        moves::draw(canvas, changes);
-    } else {
-        latency::ranks(canvas, changes, canvas.ui.kind.other());
+impl Section {
+    /// Those with something to show, most important first.
+    fn all(model: &Model) -> Vec<Self> {
+        let sections = [
+            (Self::Moves, moves::is_active(model)),
+            (Self::Zones, zones::height(model) > 0),
+            (Self::Conditional, model.conditional.is_some()),
+            (Self::Events, true),
+            (Self::Listing(Pane::Clients), model.clients.is_some()),
+            (Self::Listing(Pane::Buckets), model.buckets.is_some()),
+        ];
+        sections.into_iter().filter(|(_, is_shown)| *is_shown).map(|(section, _)| section).collect()
     }
-    clients_and_buckets(canvas, usage);
-    events::draw(canvas, log);
-}
 
-/// Divides the rows among the bands of the two-column layout, top to bottom.
-fn heights(model: &Model, total: u16) -> [u16; 7] {
-    let nodes = table_height(model.nodes.rows.len().max(1)).min(total / 4 + 1);
-    let links = table_height(zones::notable_links(&model.topology).len().min(6));
-    let acks = rows(model.writes.ranks.len() + model.nodes.rows.len().min(3) + 2).clamp(5, 9);
-    let (usage, events) = (clients_and_buckets_height(model), table_height(model.events.len()));
-    // Each pass grows the bands to these heights while rows remain.
-    let passes = [
-        [6, nodes, 0, 9, 5, 0, 0],
-        [ring::HEIGHT_WITH_MARKERS, nodes, links.min(4), 14, acks, usage.min(5), events.min(4)],
-        [0, 0, links, 20, 0, usage.min(8), events.min(6)],
-        [0, 0, 0, total, 0, 0, 0],
-    ];
-    let (mut heights, mut spare) = ([0_u16; 7], total);
-    for pass in passes {
-        for (height, wanted) in heights.iter_mut().zip(pass) {
-            let more = wanted.saturating_sub(*height).min(spare);
-            if *height + more >= table_height(1) {
-                (*height, spare) = (*height + more, spare - more);
-            }
+    /// The rows that it needs beside the ring.
+    fn height(self, model: &Model) -> Option<u16> {
+        match self {
+            Self::Moves => Some(5),
+            Self::Zones => Some(zones::height(model).min(FRAME_ROWS + 2)),
+            Self::Conditional => Some(conditional::HEIGHT + 1),
+            Self::Events | Self::Listing(_) => None,
         }
     }
-    heights
-}
 
-/// Includes the title and headings; zero without rows.
-fn table_height(count: usize) -> u16 {
-    if count == 0 { 0 } else { rows(count + 2) }
-}
-
-fn clients_and_buckets_height(model: &Model) -> u16 {
-    let clients = model.clients.as_ref().map_or(0, |clients| clients.rows.len());
-    table_height(clients.max(model.buckets.as_ref().map_or(0, |buckets| buckets.rows.len())))
-}
-
-/// Draws the clients beside the buckets if they fit, and returns the area below.
-pub(super) fn clients_and_buckets(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
-    let (band, rest) = split(area, clients_and_buckets_height(canvas.model));
-    if band.height < table_height(1) {
-        return area;
+    fn draw(self, canvas: &mut Canvas<'_>, area: Rect) {
+        match self {
+            Self::Moves => moves::draw(canvas, area),
+            Self::Zones => zones::section(canvas, area),
+            Self::Conditional => conditional::section(canvas, area),
+            Self::Events => events::draw(canvas, area),
+            Self::Listing(pane) => listing::section(canvas, area, pane),
+        }
     }
-    let (left, right) = split_left(band, band.width / 5 * 3);
-    listing::section(canvas, left, Pane::Clients);
-    listing::section(canvas, right, Pane::Buckets);
-    rest
+}
+
+pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
+    if area.width < WIDTH_MIN || area.height < HEIGHT_MIN {
+        return draw_small(canvas, area);
+    }
+    let chart_height = (area.height.saturating_mul(3) / 8).clamp(CHART_HEIGHT_MIN, CHART_HEIGHT_MAX);
+    let rest = area.height - chart_height;
+    let ring_height = if rest >= RING_HEIGHT + BAND_HEIGHT_MIN { RING_HEIGHT } else { rest };
+    let (top, lower) = split(area, ring_height);
+    let (charts, band) = split(lower, chart_height);
+    let (left, right) = split_left(top, ring::width_for(top));
+    let (writes, reads) = split_left(charts, charts.width / 2);
+    latency::chart::draw(canvas, writes, OpKind::Writes);
+    latency::chart::draw(canvas, reads, OpKind::Reads);
+
+    let mut sections = Section::all(canvas.model);
+    let in_band =
+        if band.is_empty() { 0 } else { sections.len().min((band.width / SECTION_WIDTH).max(1).into()) };
+    let places = Layout::horizontal(vec![Constraint::Fill(1); in_band]).split(band);
+    for (section, place) in sections.drain(..in_band).zip(places.iter()) {
+        section.draw(canvas, *place);
+    }
+    let lists_ranges = draw_tables(canvas, right, &sections);
+    ring::panel(canvas, left, lists_ranges);
+}
+
+/// Draws the nodes, and below them what fits. Returns whether that includes the busiest ranges.
+fn draw_tables(canvas: &mut Canvas<'_>, area: Rect, sections: &[Section]) -> bool {
+    let table_height = rows(canvas.model.nodes.rows.len().max(1)).saturating_add(FRAME_ROWS);
+    let ranges_height = FRAME_ROWS + RANGES_MIN;
+    let left_for_nodes = area.height.saturating_sub(ranges_height);
+    if left_for_nodes < table_height.min(NODES_HEIGHT_MIN) {
+        nodes::section(canvas, area, &ring::tables::summary(canvas));
+        return false;
+    }
+    // One more row says what quorums wait for.
+    let (upper, mut lower) = split(area, table_height.saturating_add(1).min(left_for_nodes));
+    nodes::section(canvas, upper, &[]);
+    for section in sections {
+        let Some(height) = section.height(canvas.model) else { continue };
+        if lower.height > ranges_height + height {
+            let place;
+            (lower, place) = split(lower, lower.height - height);
+            section.draw(canvas, place);
+        }
+    }
+    if let Some((ranges, keys)) = ring::tables::side_by_side(lower) {
+        ring::tables::keys(canvas, keys, &canvas.model.ring.keys);
+        lower = ranges;
+    }
+    ring::tables::busiest(canvas, lower);
+    true
+}
+
+fn draw_small(canvas: &mut Canvas<'_>, area: Rect) {
+    let verdict_rows = if area.height > FRAME_ROWS + 2 { 2 } else { 0 };
+    let (table, mut lines) = split(area, area.height - verdict_rows);
+    nodes::section(canvas, table, &[]);
+    for (name, kind) in [("writes", OpKind::Writes), ("reads ", OpKind::Reads)] {
+        let verdict = latency::verdict(canvas, kind, area.width.saturating_sub(8));
+        lines = canvas.spans(lines, vec![format!(" {name} ").into(), verdict]);
+    }
 }

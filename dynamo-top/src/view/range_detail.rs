@@ -54,9 +54,9 @@ pub fn listing(model: &Model) -> Listing {
 
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let Some(detail) = &canvas.model.range_detail else { return };
-    let wanted = rows(detail.partitions.len() + 4);
-    let keys = rows(detail.keys.len() + 2).min(area.height / 2);
+    let wanted = rows(detail.partitions.len() + 5);
+    let keys = rows(detail.keys.len().max(1) + 3).min(area.height / 2);
     let (upper, lower) = split(area, wanted.min(area.height - keys));
     listing::draw(canvas, upper, Pane::RangeDetail);
-    ring::keys(canvas, lower, &detail.keys);
+    ring::tables::keys(canvas, lower, &detail.keys);
 }

@@ -1,146 +1,161 @@
-//! Draws ring load, the range under the cursor and the hottest keys.
+//! Draws the ring: its picture, the range under the cursor, and the ring pane.
+
+pub mod tables;
 
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::canvas::{Canvas, split};
-use crate::app::ui::Ui;
+use super::canvas::{Canvas, FRAME_ROWS, Frame, rows, split, split_left};
+use super::findings::wrap_text;
+use super::nodes;
 use crate::model::Model;
-use crate::model::ring::{HotKey, Mark, RangeCell, median};
+use crate::model::ring::{BusyRange, Mark, RangeCell};
 use crate::text;
 use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::strip::{Cell, Marks, Strip};
-use crate::tui::widget::table::{Cell as TableCell, Column};
+use crate::tui::widget::paint::width;
+use crate::tui::widget::ring::{self, Bars, Label, Placement, Range, Ring};
 
-const FEW_RANGES: usize = 16;
+/// The most ranges that are numbered in the picture.
+const LABELS_MAX: usize = 9;
 
-/// From this height, markers have lines of their own, and hide no load.
-pub(super) const HEIGHT_WITH_MARKERS: u16 = 10;
+/// The most that carry the longer number of their range.
+const RANGE_LABELS_MAX: usize = 3;
 
-/// The shade of the median load.
-const MEDIAN_SHADE: f64 = 0.375;
+/// From this height, the pane also draws the ranges across its whole width, in [`BARS_HEIGHT`] rows.
+const HEIGHT_WITH_BARS: u16 = 30;
+const BARS_HEIGHT: u16 = 10;
 
-const KEYS: [Column; 8] = [
-    Column::text("BUCKET", 8, 16).drop_order(2),
-    Column::text("KEY", 16, 60),
-    Column::numeric("op/s", 6),
-    Column::numeric("put/s", 6).drop_order(3),
-    Column::numeric("B/s", 6).drop_order(4),
-    Column::numeric("RANGE", 5).drop_order(5),
-    Column::numeric("PARTITION", 9).drop_order(6),
-    Column::text("REPLICAS", 20, 40).drop_order(1),
-];
+/// A narrower pane has no tables beside the picture.
+const WIDTH_WITH_TABLES: u16 = 56;
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let keys_height = super::canvas::rows(canvas.model.ring.keys.len() + 2).min(area.height / 3);
-    let (upper, lower) = split(area, area.height - keys_height);
-    section(canvas, upper);
-    if lower.height >= 3 {
-        keys(canvas, lower, &canvas.model.ring.keys);
-    }
-}
-
-/// Draws a titled table of hot keys.
-pub fn keys(canvas: &mut Canvas<'_>, area: Rect, keys: &[HotKey]) {
-    let rest = canvas.title(area, Pane::Ring, "HOTTEST KEYS", "estimated", "");
-    if keys.is_empty() {
-        canvas.line(rest, " none among the 20 hottest keys of any node", Role::Dim);
+    let bars_height = if area.height >= HEIGHT_WITH_BARS { BARS_HEIGHT } else { 0 };
+    let (upper, bars) = split(area, area.height - bars_height);
+    if area.width < WIDTH_WITH_TABLES {
+        let (picture, below) = split(area, area.height.saturating_sub(4));
+        panel(canvas, picture, false);
+        draw_cursor(canvas, below);
         return;
     }
-    let matches_filter = |key: &&HotKey| {
-        let names = key.owners.iter().chain([&key.key, &key.bucket]).map(String::as_str);
-        canvas.ui.active_filter().is_none() || canvas.ui.matches_filter_any(names)
+    let (left, right) = split_left(upper, width_for(upper));
+    panel(canvas, left, true);
+    let lists = draw_cursor(canvas, right);
+    let keys_height = (rows(canvas.model.ring.keys.len().max(1)) + FRAME_ROWS).min(lists.height * 2 / 5);
+    let (ranges, keys) = tables::side_by_side(lists).unwrap_or(split(lists, lists.height - keys_height));
+    tables::busiest(canvas, ranges);
+    tables::keys(canvas, keys, &canvas.model.ring.keys);
+    let inner = canvas.title(bars, Pane::Ring, "Ranges", "0 to 255, from left to right");
+    (&Bars { ranges: &ranges_of(canvas), labels: &labels(canvas, true), skin: canvas.skin })
+        .render(inner, canvas.buf);
+    canvas.hits.add(inner, Target::Ring(Placement::Bars(inner)));
+}
+
+/// The width that makes the picture round, but leaves most of an area to the tables.
+pub fn width_for(area: Rect) -> u16 {
+    area.height.saturating_mul(2).saturating_add(2).min(area.width / 5 * 2)
+}
+
+/// Draws the framed picture. With `is_ranked`, spikes carry their rank in a table, and otherwise their range.
+pub fn panel(canvas: &mut Canvas<'_>, area: Rect, is_ranked: bool) {
+    let unit = if canvas.ui.by_bytes { "B/s" } else { "op/s" };
+    let note = canvas.skin.span(format!("{unit} by token range"), Role::Dim);
+    let mut legend = legend(canvas, area.width.saturating_sub(4));
+    // The first entry goes into the border, so that it usually costs the picture no row.
+    let footnote = if legend.is_empty() { (String::new(), Role::Dim) } else { legend.remove(0) };
+    let footnote = canvas.skin.span(footnote.0, footnote.1);
+    let inner =
+        canvas.frame(area, Pane::Ring, Frame { name: "Ring load", note, footnote, ..Frame::default() });
+    let (picture, lines) = split(inner, inner.height - rows(legend.len()).min(inner.height / 4));
+    let load = |range: &RangeCell| if canvas.ui.by_bytes { range.bytes_per_s } else { range.ops_per_s };
+    let total = canvas.model.ring.ranges.iter().map(load).sum();
+    let centre = [(text::rate(total), Role::Title), (unit.to_owned(), Role::Dim)];
+    let ranges = ranges_of(canvas);
+    let ring =
+        Ring { ranges: &ranges, labels: &labels(canvas, is_ranked), centre: &centre, skin: canvas.skin };
+    (&ring).render(picture, canvas.buf);
+    canvas.hits.add(picture, Target::Ring(ring.placement(picture)));
+    legend.iter().fold(lines, |rest, (text, role)| {
+        canvas.line(rest, &format!("{text:>0$}", usize::from(rest.width.saturating_sub(1))), *role)
+    });
+}
+
+fn ranges_of(canvas: &Canvas<'_>) -> Vec<Range> {
+    let has_selection = nodes::selected(canvas.model, canvas.ui).is_some();
+    let range = |cell: &RangeCell| {
+        let usual = if cell.is_spike { Role::Warn } else { Role::Accent };
+        let (role, mark) = match cell.mark {
+            Some(Mark::NoQuorum) => (Role::Bad, Some(ring::Mark::NoQuorum)),
+            _ if cell.is_on_selected_node => (usual, Some(ring::Mark::Track)),
+            _ if has_selection => (Role::Gap, None),
+            Some(Mark::Transfer) => (Role::Transfer, Some(ring::Mark::Track)),
+            _ => (usual, None),
+        };
+        Range { load: cell.drawn_per_s, role, stands_out: cell.is_spike || role == Role::Bad, mark }
     };
-    let rows: Vec<_> = keys.iter().filter(matches_filter).map(key).collect();
-    canvas.table(rest, &KEYS, &rows, (None, None), |_| None);
+    canvas.model.ring.ranges.iter().map(range).collect()
 }
 
-fn key(key: &HotKey) -> Vec<TableCell> {
-    let number = |number| TableCell::number(text::amount(Some(number)), Some(number));
-    vec![
-        TableCell::text(key.bucket.clone()),
-        TableCell::text(key.key.clone()),
-        number(key.ops_per_s),
-        number(key.puts_per_s),
-        number(key.bytes_per_s),
-        TableCell::text(key.range.to_string()),
-        TableCell::text(key.partition.map(|partition| partition.to_string()).unwrap_or_default()),
-        TableCell::text(key.owners.join(",")),
-    ]
-}
-
-/// Draws the titled strip.
-pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
+fn labels(canvas: &Canvas<'_>, is_ranked: bool) -> Vec<Label> {
     let ring = &canvas.model.ring;
-    let cells = cells(canvas.model, canvas.ui, area.height >= HEIGHT_WITH_MARKERS);
-    let hot = match ring.hot.len() {
-        0 => String::new(),
-        1 => "1 hot range ".to_owned(),
-        count => format!("{count} hot ranges "),
+    let has_cursor = canvas.ui.focused() == Pane::Ring;
+    let spike = |(rank, busy): (usize, &BusyRange)| Label {
+        range: busy.range.into(),
+        text: if is_ranked { rank.to_string() } else { busy.range.to_string() },
+        role: if has_cursor && busy.range == ring.cursor { Role::Selected } else { Role::Warn },
     };
-    let owners = if ring.is_known { "" } else { "; current replicas" };
-    let description = format!("{hot}({}{owners})", legend(canvas, &cells));
-    let rest = canvas.title(area, Pane::Ring, "RING LOAD", &description, "");
-    let is_focused = canvas.ui.focused() == Pane::Ring;
-    let notes = notes(canvas.model);
-    let readout = if is_focused {
-        readout(canvas.model, ring.cursor.into())
-    } else {
-        let counts = notes.iter().take(notes.len() - ring.hot.len()).cloned();
-        busiest(&ring.ranges)
-            .into_iter()
-            .chain(counts)
-            .chain(spread(&ring.ranges))
-            .collect::<Vec<_>>()
-            .join("; ")
-    };
-    let strip = Strip {
-        cells: &cells,
-        cursor: is_focused.then_some(ring.cursor.into()),
-        readout: (rest.height > 2).then_some(readout.as_str()),
-        notes: &notes,
-        skin: canvas.skin,
-    };
-    (&strip).render(rest, canvas.buf);
-    if let Some(layout) = strip.layout(rest) {
-        canvas.hits.add(Rect { height: layout.height().min(rest.height), ..rest }, Target::Strip(layout));
+    let count = if is_ranked { LABELS_MAX } else { RANGE_LABELS_MAX };
+    let spikes = (1..).zip(&ring.busiest).take(count).filter(|(_, busy)| busy.is_spike);
+    let mut labels: Vec<Label> = spikes.map(spike).collect();
+    if has_cursor && labels.iter().all(|label| label.role != Role::Selected) {
+        labels.insert(0, Label { range: ring.cursor.into(), text: "+".to_owned(), role: Role::Selected });
     }
+    labels
 }
 
-/// Explains the shades, and the markers that are on the strip.
-fn legend(canvas: &Canvas<'_>, cells: &[Cell]) -> String {
-    let (glyphs, unit) = (canvas.skin.glyphs, if canvas.ui.by_bytes { "B/s" } else { "op/s" });
-    let mut legend =
-        vec![format!("{unit}: {} median, {} 3x median", glyphs.shade(MEDIAN_SHADE), glyphs.shade(1.0))];
-    for (mark, glyph) in [
-        (Mark::NoQuorum, glyphs.lost()),
-        (Mark::ShortQuorum, glyphs.short()),
-        (Mark::Transfer, glyphs.transfer()),
-        (Mark::Siblings, glyphs.siblings()),
-    ] {
-        if cells.iter().any(|cell| cell.marks == marks(Some(mark), [true; 2])) {
-            legend.push(format!("{glyph} {}", mark.label()));
+/// Names the colours in the picture, and the states that have none. The most severe comes first.
+fn legend(canvas: &Canvas<'_>, available: u16) -> Vec<(String, Role)> {
+    let ring = &canvas.model.ring;
+    let mut entries = Vec::new();
+    let mut add = |count: usize, sign: &str, state: &str, role| {
+        let long = format!("{sign}{} {state}", text::counted(count, "range"));
+        if count > 0 {
+            entries.push((
+                if width(&long) <= available { long } else { format!("{sign}{count} {state}") },
+                role,
+            ));
         }
+    };
+    add(ring.count(Mark::NoQuorum), &format!("{} ", canvas.skin.glyphs.lost()), "without quorum", Role::Bad);
+    if let Some(node) = nodes::selected(canvas.model, canvas.ui) {
+        let owned = ring.ranges.iter().filter(|range| range.is_on_selected_node).count();
+        add(owned, "", &format!("on {}", node.name), Role::Accent);
     }
-    legend.join(", ")
+    add(ring.count(Mark::Transfer), "", "moving", Role::Transfer);
+    add(ring.count(Mark::ShortQuorum), "", "with no spare replica", Role::Text);
+    if canvas.ui.pane == Pane::Ring {
+        let bound = if ring.knows_all_siblings { "" } else { "at least " };
+        add(ring.count(Mark::Siblings), bound, "with siblings", Role::Text);
+    }
+    if !ring.is_known {
+        entries.push(("current owners".to_owned(), Role::Dim));
+    }
+    entries
 }
 
-fn busiest(ranges: &[RangeCell]) -> Option<String> {
-    let loaded = ranges
-        .iter()
-        .enumerate()
-        .filter_map(|(at, cell)| Some((cell.ops_per_s.filter(|rate| *rate > 0.0)?, at, cell)));
-    let (rate, at, cell) = loaded.max_by(|one, other| one.0.total_cmp(&other.0))?;
-    Some(format!("busiest: range {at}, {} op/s on {}", text::amount(Some(rate)), cell.owners.join(",")))
-}
-
-/// If nearly all ranges are idle, the rest set the median, and so none counts as hot.
-fn spread(ranges: &[RangeCell]) -> Option<String> {
-    let busy = ranges.iter().filter(|range| range.ops_per_s > Some(0.0)).count();
-    (1..=FEW_RANGES).contains(&busy).then(|| format!("all load is on {busy} of {} ranges", ranges.len()))
+/// Describes the range under the cursor, and returns the area below.
+fn draw_cursor(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+    let ring = &canvas.model.ring;
+    let Some(cell) = ring.ranges.get(usize::from(ring.cursor)) else { return area };
+    let lines = wrap_text(&load(cell), area.width.saturating_sub(3));
+    // Two rows on a narrow screen, so that the tables below do not move with the cursor.
+    let (own, rest) = split(area, if area.width < 80 { 4 } else { 3 });
+    let name = format!("Range {}", ring.cursor);
+    let inner = canvas.title(own, Pane::Ring, &name, &format!("on {}", cell.owners.join(" ")));
+    lines.iter().fold(inner, |rest, line| canvas.line(rest, &format!(" {line}"), Role::Text));
+    rest
 }
 
 /// The `dynamo-ctl` arguments for the selected range, or for its hottest key if known.
@@ -148,49 +163,6 @@ pub fn command(model: &Model) -> String {
     let keys = model.range_detail.as_ref().map_or(&model.ring.keys, |detail| &detail.keys);
     let key = keys.iter().find(|key| key.range == model.ring.cursor);
     key.map_or_else(|| "ring show".to_owned(), |key| key.command.clone())
-}
-
-/// Shades a load relative to the median of non-idle ranges, one shade per doubling. The median is in the
-/// middle of the second shade, and the darkest starts at three times the median. Scaling to the maximum would
-/// let one hot range wash out the rest.
-fn shade(load: f64, median: f64) -> f64 {
-    if load > 0.0 && median > 0.0 {
-        (MEDIAN_SHADE + 0.25 * (load / median).log2()).clamp(0.001, 1.0)
-    } else {
-        0.0
-    }
-}
-
-fn cells(model: &Model, ui: &Ui, has_marker_lines: bool) -> Vec<Cell> {
-    let load = |range: &RangeCell| if ui.by_bytes { range.bytes_per_s } else { range.ops_per_s };
-    let median = median(model.ring.ranges.iter().filter_map(load));
-    let count = |mark| model.ring.ranges.iter().filter(|range| range.mark == Some(mark)).count();
-    let is_rare = |mark| count(mark) * 2 <= model.ring.ranges.len();
-    let too_common = [Mark::Transfer, Mark::Siblings]
-        .map(|mark| Some(mark).filter(|_| count(mark) > FEW_RANGES && !(has_marker_lines && is_rare(mark))));
-    let are_rare = [Mark::NoQuorum, Mark::ShortQuorum].map(is_rare);
-    let shown = |range: &RangeCell| Cell {
-        load: load(range).map(|load| shade(load, median)),
-        marks: marks(range.mark.filter(|_| !too_common.contains(&range.mark)), are_rare),
-    };
-    model.ring.ranges.iter().map(shown).collect()
-}
-
-/// The markers to draw for a range. A quorum problem that affects most of the ring is reported in a note
-/// instead, because its markers would hide the load.
-fn marks(mark: Option<Mark>, [lost_are_rare, short_are_rare]: [bool; 2]) -> Marks {
-    Marks {
-        no_quorum: mark == Some(Mark::NoQuorum) && lost_are_rare,
-        // If lost quorums are not marked, these would be mistaken for the worst ranges.
-        short_quorum: mark == Some(Mark::ShortQuorum) && short_are_rare && lost_are_rare,
-        transfer: mark == Some(Mark::Transfer),
-        siblings: mark == Some(Mark::Siblings),
-    }
-}
-
-fn readout(model: &Model, range: usize) -> String {
-    let Some(cell) = model.ring.ranges.get(range) else { return String::new() };
-    format!("range {range}: {}  {}", cell.owners.join(","), load(cell))
 }
 
 /// A range's load, size and state.
@@ -207,43 +179,4 @@ pub fn load(cell: &RangeCell) -> String {
         stored.unwrap_or_default(),
         mark.unwrap_or_default()
     )
-}
-
-fn notes(model: &Model) -> Vec<String> {
-    let ring = &model.ring;
-    let count = |wanted| ring.ranges.iter().filter(|range| range.mark == Some(wanted)).count();
-    let hot = ring.hot.iter().map(|hot| format!("range {} hot: {:.0}x median", hot.range, hot.times_median));
-    let counted = [
-        (ring.partitions_without_quorum, "partition", "without a quorum"),
-        (ring.partitions_short_of_owners, "partition", "with no spare replica"),
-        (count(Mark::Transfer), "range", "moving"),
-        (count(Mark::Siblings), "range", "with siblings"),
-    ];
-    let counted = counted.iter().filter(|(count, ..)| *count > 0).map(|(count, what, how)| {
-        let s = if *count == 1 { "" } else { "s" };
-        format!("{count} {what}{s} {how}")
-    });
-    counted.chain(hot).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tui::glyphs::Glyphs;
-
-    #[test]
-    fn hot_range_does_not_wash_out_others() {
-        let loads = [0.0, 2.0, 4.0, 4.0, 8.0, 4_000.0];
-        let median = median(loads.into_iter());
-        let shades = loads.map(|load| Glyphs::Blocks.shade(shade(load, median)));
-        assert_eq!(shades, [' ', '░', '▒', '▒', '▓', '█']);
-        assert!(shade(1.0, 0.0) + shade(0.0, 1.0) < 1e-9);
-    }
-
-    #[test]
-    fn short_quorums_are_unmarked_if_lost_ones_are() {
-        let (lost, short) = (Some(Mark::NoQuorum), Some(Mark::ShortQuorum));
-        assert_eq!([marks(lost, [false, true]), marks(short, [false, true])], [Marks::default(); 2]);
-        assert!(marks(lost, [true, false]).no_quorum && marks(short, [true, true]).short_quorum);
-    }
 }

@@ -4,11 +4,12 @@ use dynamo_client::zones::{LinkState, Topology, Zone, ZoneLink};
 use ratatui::layout::Rect;
 use shared::wire::rpc::FAR_RTT_US;
 
-use super::canvas::{Canvas, rows, split};
+use super::canvas::{Canvas, FRAME_ROWS, Frame, rows};
 use super::listing::{Listing, Row};
 use super::value::Value;
 use crate::model::Model;
 use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
 use crate::tui::widget::table::Column;
 
 const COLUMNS: [(&str, Column); 11] = [
@@ -27,9 +28,6 @@ const COLUMNS: [(&str, Column); 11] = [
 
 /// The most links that a section takes space for: all those of four zones.
 const SECTION_LINKS: usize = 12;
-
-/// The title and the column headings.
-const HEADER_ROWS: u16 = 2;
 
 /// The zones pane. Links that are down or behind come first.
 pub fn listing(model: &Model) -> Listing {
@@ -52,22 +50,28 @@ pub fn notable_links(topology: &Topology) -> Vec<&ZoneLink> {
     links
 }
 
-/// Draws the notable links at the bottom of an area, if they fit below `reserved` rows. Returns the rest.
-pub fn section(canvas: &mut Canvas<'_>, area: Rect, reserved: u16) -> Rect {
-    let (links, notable) = (canvas.model.topology.links.len(), notable_links(&canvas.model.topology));
-    let height =
-        (rows(notable.len().min(SECTION_LINKS)) + HEADER_ROWS).min(area.height.saturating_sub(reserved));
-    if height <= HEADER_ROWS {
-        return area;
+/// The rows that [`section`] needs; zero without notable links.
+pub fn height(model: &Model) -> u16 {
+    match notable_links(&model.topology).len() {
+        0 => 0,
+        links => rows(links.min(SECTION_LINKS)) + FRAME_ROWS,
     }
-    let (rest, section) = split(area, area.height - height);
-    let shown = usize::from(height - HEADER_ROWS);
-    let more = if shown < links { format!("{} more in :zones", links - shown) } else { ":zones".to_owned() };
+}
+
+/// Draws the notable links.
+pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
+    let notable = notable_links(&canvas.model.topology);
+    let shown = notable.len().min(area.height.saturating_sub(FRAME_ROWS).into());
+    let more = match canvas.model.topology.links.len() - shown {
+        0 => String::new(),
+        more => format!("{more} more in :zones"),
+    };
     let mut listing = listing(canvas.model);
     listing.rows = notable.into_iter().take(shown).map(row).collect();
-    let table = canvas.title(section, Pane::Zones, listing.title, &listing.description, &more);
+    let footnote = canvas.skin.span(more, Role::Dim);
+    let frame = Frame { name: "Zones", description: &listing.description, footnote, ..Frame::default() };
+    let table = canvas.frame(area, Pane::Zones, frame);
     listing.draw_rows(canvas, table);
-    rest
 }
 
 /// How many nodes are up in each zone. Zones with missing nodes come first.

@@ -139,7 +139,7 @@ fn a_recording_lists_conflicts_but_has_no_values() {
     assert!(play.until(|_, model| model.conflicts.as_ref().is_some_and(|found| !found.rows.is_empty())));
     play.app.act(Action::Open, &Model::of(&play.app, 60));
     let screen = screen_of(&play.app, 80, 24);
-    assert!(screen.contains("recordings contain no values") && screen.contains("RESOLVE"), "{screen}");
+    assert!(screen.contains("recordings contain no values") && screen.contains("Resolve"), "{screen}");
 }
 
 /// For each drill: the expected sequence of top findings, and the codes of all legitimate root causes.
@@ -185,7 +185,9 @@ fn drills_show_the_root_cause_first_without_false_findings() {
                 && firsts.next_if(|words| first.text.contains(**words)).is_some()
                 && first.severity != dynamo_top::model::Severity::Note
             {
-                let pasted = screen_of(app, 80, 24).replace("\\\n", "");
+                let mut app = app.clone();
+                app.ui.pane = Pane::Findings;
+                let pasted = screen_of(&app, 80, 24).replace("\\\n", "");
                 assert!(first.steps.iter().all(|step| pasted.contains(step)), "{demo:?}: {pasted}");
             }
             is_over = model.findings.iter().all(|finding| finding.until_ms.is_some());

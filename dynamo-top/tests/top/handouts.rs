@@ -20,11 +20,11 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "overview",
-                "Ring load, nodes and latency on one screen. With more than four nodes, those in trouble come first, and then the busiest. From 140 columns on, also the hottest keys, moves, clients, buckets and events.",
+                "The ring, the nodes, the busiest ranges, and the p50 and p99 of writes and reads. With more than four nodes, those in trouble come first, and then those above their fair share. Spare space shows moves, links between zones, conditional writes, events, clients and buckets.",
             ),
             (
                 "ring",
-                "Load across 256 token ranges, and the hottest keys. Each shade doubles the load; the darkest starts at three times the median. Markers show quorum problems, transfers and siblings, unless they would hide the load. The title counts the hot ranges, and the cursor starts on the hottest.",
+                "Load across 256 token ranges, the busiest ranges and the hottest keys. The ring starts at the top and runs clockwise, and the length of a bar is proportional to its load. Ranges that differ only by chance are drawn at their mean, and those with three times the mean load are numbered. A track inside the ring marks the ranges that are moving, or those of the selected node. The cursor starts on the busiest range. The ASCII and console character sets get a bar chart instead.",
             ),
             (
                 "range-detail",
@@ -32,11 +32,11 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "nodes",
-                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. The load bar draws served/s, the responses that the node gives as a replica; a get or put takes up to N, an update of a counter, set or map up to 2N, and a conditional write up to 4N. Listings are not counted. coord/s and the percentiles cover the requests that it coordinates. WAITED-ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean, which with replicas per zone is that of the same zone; dynamo-ctl rebalance reduces it.",
+                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. The load bar draws SERVED/S, the responses that the node gives as a replica; a get or put takes up to N, an update of a counter, set or map up to 2N, and a conditional write up to 4N. Listings are not counted, but writes from another site are. REPLY-P99 covers those responses. COORD/S and the other percentiles cover the requests that it coordinates. WAITED-ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean, which with replicas per zone is that of the same zone; dynamo-ctl rebalance reduces it.",
             ),
             (
                 "latency",
-                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. A row is labelled with its lower bound. The title compares p99.9 with the Dynamo paper's 300 ms, and the dashed line is the alert threshold. While there are conditional writes, their latency and contention appear below.",
+                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. A row is labelled with its lower bound. The dashed line is the alert threshold. While there are conditional writes, their latency and contention appear below.",
             ),
             (
                 "matrix",
@@ -83,6 +83,19 @@ const SECTIONS: &[Section] = &[
         ],
     ),
     Section::Terms(
+        "VERDICT",
+        &[
+            (
+                "99.97% within 300 ms",
+                "The share of the last minute's reads or writes that succeeded in time, counted at the node that the client called. It is green from 99.9%, the Dynamo paper's target. Failures and refusals are misses, but answers such as \"not found\" or a false condition are not. Listings are not counted. For nodes before release 0.7, and for times before dynamo-top started, it comes from the coordinators and lacks refusals.",
+            ),
+            (
+                "stalled, not reporting, refused connections",
+                "A node with clients may have kept them waiting without counting it, so the verdict is not green. A stall is 300 ms or more in which the node did not run. A silent node is named unless its last report showed no clients.",
+            ),
+        ],
+    ),
+    Section::Terms(
         "KEYS",
         &[
             ("?", "Show all current key bindings."),
@@ -104,9 +117,16 @@ const SECTIONS: &[Section] = &[
                 "@",
                 "Go to a time, such as 10:42:07, 11-23 10:42 or 5m ago. In a recording this can also skip ahead.",
             ),
+            (
+                "Up, Down",
+                "Select a node, which highlights its ranges until Esc. On the ring: step through the busiest ranges.",
+            ),
             ("h, l, n", "On the ring: move the cursor left or right; go to the next hot range."),
             ("b", "Set or clear a baseline for comparison."),
-            ("/, s, o", "Filter; sort; switch between reads and writes."),
+            (
+                "/, s, o",
+                "Filter; sort; switch between reads and writes, or on the ring between requests and bytes.",
+            ),
             ("y", "Copy the displayed dynamo-ctl command."),
         ],
     ),

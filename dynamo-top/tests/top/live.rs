@@ -1,9 +1,12 @@
 //! Runs the binary against a real cluster, including one that is down at startup or loses a node.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 
-use dynamo_testkit::Lab;
-use serde_json::Value;
+use dynamo_testkit::wait::TIMEOUT;
+use dynamo_testkit::{Lab, await_until};
+use serde_json::{Value, json};
 
 fn updates(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
@@ -26,7 +29,7 @@ fn records_replays_and_reports_a_dead_node() {
     assert_eq!(updates.len(), 2);
     assert_eq!(states(&updates[1]), ["UN", "UN", "UN"]);
     assert_eq!(updates[1]["head"]["cluster"], "dev");
-    assert_eq!(updates[1]["head"]["quorum"], serde_json::json!([3, 2, 2]));
+    assert_eq!(updates[1]["head"]["quorum"], json!([3, 2, 2]));
     assert_eq!(updates[1]["schema"], 1);
     assert!(updates[1]["nodes"]["rows"][0]["gets_per_s"].is_number());
 
@@ -71,6 +74,56 @@ fn the_first_batch_update_has_clients_buckets_keys_and_links() {
     assert_eq!(first("slowlog")["threshold_us"], 100_000);
     assert_eq!(first("node-detail")[0]["peers"].as_array().unwrap().len(), 2);
     assert_eq!(first("largest-keys")["rows"][0]["key"], "cart:1");
+}
+
+fn update(lab: &Lab) -> Value {
+    updates(lab.run("dynamo-top", &["-b", "-n", "1", "-o", "json"]).expect_code(0).text()).remove(0)
+}
+
+#[test]
+fn a_second_site_serves_the_writes_that_it_stores() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--zones", "2", "--replicas-per-zone", "1", "--partitions", "8"]);
+    let mut nodes = Value::Null;
+    let mut writes = 0;
+    let are_both_busy = await_until(TIMEOUT, || {
+        writes += 1;
+        lab.ctl(&["put", &format!("cart:{writes}"), "apples"]).expect_code(0);
+        nodes = update(&lab)["nodes"]["rows"].take();
+        nodes.as_array().unwrap().iter().all(|node| node["served_per_s"].as_f64() > Some(0.0))
+    });
+    assert!(are_both_busy, "{nodes}");
+}
+
+#[test]
+fn refusals_are_misses_and_a_missing_key_is_not() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--partitions", "8"]);
+    let send = |protocol, request: &str| {
+        let mut stream = TcpStream::connect(cluster.gateway(1, protocol)).unwrap();
+        stream.write_all(request.as_bytes()).unwrap();
+        BufReader::new(stream).lines().next().unwrap().unwrap()
+    };
+    let http =
+        |line| send("http", &format!("{line} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 0\r\n\r\n"));
+    assert!(http("GET /v1/buckets/default/keys/missing").contains("404"));
+    assert!(http("PUT /v1/buckets/unknown/keys/cart:1").contains("404"));
+    assert!(send("redis", "SET cart:1 milk\r\n").starts_with("+OK"));
+    assert!(send("redis", "INCR cart:1\r\n").starts_with("-ERR"));
+    assert!(send("redis", "SET cart:1\r\n").starts_with("-ERR"));
+    let counts = |verdict: &Value| {
+        let count = |field: &str| verdict[field].as_u64().unwrap();
+        (count("timely") + count("late"), count("failed"))
+    };
+    let latency = || serde_json::from_slice::<Value>(&lab.ctl(&["latency", "-o", "json"]).stdout).unwrap();
+    assert!(await_until(TIMEOUT, || counts(&latency()["verdict"]["writes"]) == (2, 2)), "{}", latency());
+    assert_eq!(counts(&latency()["verdict"]["reads"]), (1, 0));
+    let top = update(&lab);
+    assert_eq!(top["writes"]["verdict"]["standing"], "missed");
+    assert_eq!(counts(&top["writes"]["verdict"]), (2, 2));
+
+    cluster.kill9(3);
+    assert_eq!(update(&lab)["reads"]["verdict"]["doubts"][0], json!({"reason": "silent", "node": "node-3"}));
 }
 
 #[test]

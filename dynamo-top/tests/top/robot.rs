@@ -81,8 +81,8 @@ fn random_input_keeps_rendering_and_respects_freeze() {
             }
             2 => {
                 let at = (u16::try_from(rng.below(150)).unwrap(), u16::try_from(rng.below(45)).unwrap());
-                if let Some((target, within)) = hits.at(at.0, at.1) {
-                    app.click(target, within, at, &model);
+                if let Some(target) = hits.at(at.0, at.1) {
+                    app.click(target, at, &model);
                 }
             }
             _ => _ = app.press(key(&mut rng), &keymap, &model),
@@ -110,12 +110,12 @@ fn prompts_filter_run_commands_and_jump() {
     let filtered = type_in(&mut app, "/node-2\n");
     assert!(filtered.contains("node-2 up") && !filtered.contains("node-1 up"), "{filtered}");
     assert!(type_in(&mut app, "\u{1b}").contains("node-1 up"));
-    assert!(type_in(&mut app, ":matrix\n").contains("REPLICA WRITES"));
+    assert!(type_in(&mut app, ":matrix\n").contains("Replica writes"));
     for name in ["maintenance", "upkeep"] {
-        assert!(type_in(&mut app, &format!("1:{name}\n")).contains("HINTED HANDOFF"));
+        assert!(type_in(&mut app, &format!("1:{name}\n")).contains("Hinted handoff"));
     }
     assert!(type_in(&mut app, ":nonsense\n").contains("unknown command `nonsense`"));
-    assert!(type_in(&mut app, "1").contains("RING LOAD"));
+    assert!(type_in(&mut app, "1").contains("Ring load"));
     assert!(type_in(&mut app, ":at 10:00:30\n").contains("FROZEN 10:00:30"));
     assert!(type_in(&mut app, "@20s ago\n").contains("FROZEN 10:00:40"));
     assert!(
@@ -129,9 +129,9 @@ fn prompts_filter_run_commands_and_jump() {
 fn footer_is_clickable_and_hidden_columns_are_not_sortable() {
     let mut app = fixture::one_died();
     let (model, hits, _) = draw(&mut app, (80, 24));
-    assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < dynamo_top::tui::pane::NODE_COLUMNS.len());
-    let help = (0..80).find(|x| matches!(hits.at(*x, 23), Some((Target::Key(Action::Help), _)))).unwrap();
-    let (target, within) = hits.at(help, 23).unwrap();
-    assert_eq!(app.click(target, within, (help, 23), &model), None);
+    assert!(app.ui.columns.len() >= 5 && app.ui.columns.len() < dynamo_top::tui::pane::NODE_COLUMNS.len());
+    let help = (0..80).find(|x| matches!(hits.at(*x, 23), Some(Target::Key(Action::Help)))).unwrap();
+    let target = hits.at(help, 23).unwrap();
+    assert_eq!(app.click(target, (help, 23), &model), None);
     assert!(app.ui.shows_help);
 }

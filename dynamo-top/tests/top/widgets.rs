@@ -7,15 +7,16 @@ use dynamo_top::tui::keymap::{Context, Keymap};
 use dynamo_top::tui::pane::Pane;
 use dynamo_top::tui::theme::{Depth, Role, Scheme, Theme};
 use dynamo_top::tui::widget::Skin;
-use dynamo_top::tui::widget::bullet::{Amounts, Bullet};
+use dynamo_top::tui::widget::bullet::{self, Amounts};
 use dynamo_top::tui::widget::footer::{Footer, Hint};
 use dynamo_top::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use dynamo_top::tui::widget::help::Help;
+use dynamo_top::tui::widget::lines::{Lines, Series};
 use dynamo_top::tui::widget::matrix::{self, Matrix, Shade};
 use dynamo_top::tui::widget::paint;
 use dynamo_top::tui::widget::ranks::{Decider, Rank, Ranks};
-use dynamo_top::tui::widget::spark::Spark;
-use dynamo_top::tui::widget::strip::{self, Marks, Strip};
+use dynamo_top::tui::widget::ring::{self, Label, Range, Ring};
+use dynamo_top::tui::widget::spark;
 use dynamo_top::tui::widget::table::{Cell, Column, Content, Sort, Table, order};
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
@@ -93,67 +94,83 @@ fn in_all_colours(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer
     snapshots.join("\n\n")
 }
 
-fn ranges() -> Vec<strip::Cell> {
-    let wave = |at: u32| (f64::from(at) / 9.0).sin().abs();
-    let mut ranges: Vec<strip::Cell> =
-        (0..256).map(|at| strip::Cell { load: Some(wave(at)), marks: Marks::default() }).collect();
-    for range in &mut ranges[40..44] {
-        range.marks.transfer = true;
-    }
-    ranges[101].marks.short_quorum = true;
-    ranges[140].marks.siblings = true;
-    ranges[200].load = None;
+/// An even load of 1, except that range 64, at three o'clock, has `hot`.
+fn ranges(hot: f64) -> Vec<Range> {
+    let mut ranges = vec![Range { load: 1.0, role: Role::Accent, stands_out: false, mark: None }; 256];
+    ranges[64] = Range { load: hot, role: Role::Warn, stands_out: hot > 3.0, mark: None };
     ranges
 }
 
-fn draw_strip(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let notes = ["hottest r101 x3.1".to_owned(), "skew 1.42".to_owned()];
-    let readout = Some("r101  n3 n5 n1  1.9k op/s");
-    let strip = Strip { cells: &ranges(), cursor: Some(101), readout, notes: &notes, skin };
-    strip.render(area, buffer);
+fn draw_ring(skin: Skin, area: Rect, buffer: &mut Buffer) {
+    let mut ranges = ranges(12.0);
+    for range in &mut ranges[100..140] {
+        *range = Range { role: Role::Transfer, mark: Some(ring::Mark::Track), ..*range };
+    }
+    ranges[200] = Range { load: 0.0, role: Role::Bad, stands_out: true, mark: Some(ring::Mark::NoQuorum) };
+    let labels = [Label { range: 64, text: "1".into(), role: Role::Warn }];
+    Ring { ranges: &ranges, labels: &labels, centre: &[("266".into(), Role::Text)], skin }
+        .render(area, buffer);
 }
 
 #[test]
-fn strip() {
-    insta::assert_snapshot!("strip_glyphs", in_all_glyphs(80, 9, draw_strip));
-    insta::assert_snapshot!("strip_small", in_all_glyphs(24, 3, draw_strip));
-    insta::assert_snapshot!("strip_wide", in_all_glyphs(150, 5, draw_strip));
-    insta::assert_snapshot!("strip_colours", in_all_colours(70, 3, draw_strip));
+fn ring() {
+    insta::assert_snapshot!("ring_glyphs", in_all_glyphs(36, 14, draw_ring));
 }
 
 #[test]
-fn every_strip_range_is_clickable() {
-    let cells = ranges();
-    let strip = Strip { cells: &cells, cursor: None, readout: None, notes: &[], skin: skin(Glyphs::Blocks) };
-    for (width, height) in [(80, 8), (80, 3), (24, 2), (200, 40), (3, 1)] {
-        let layout = strip.layout(Rect::new(0, 0, width, height)).unwrap();
-        let places = (0..height).flat_map(|y| (0..width).map(move |x| (x, y)));
-        let mut hit = [false; 256];
-        for (x, y) in places {
-            layout.at(x, y).into_iter().flatten().for_each(|range| hit[range] = true);
-        }
-        assert!(hit.iter().all(|hit| *hit), "{width}x{height}");
+fn a_bar_on_the_ring_is_as_long_as_its_load_however_narrow() {
+    let reach = |load| {
+        let mut ranges = ranges(load);
+        ranges[192] = Range { load: 40.0, ..ranges[64] };
+        let ring = Ring { ranges: &ranges, labels: &[], centre: &[], skin: skin(Glyphs::Braille) };
+        let picture = text(&drawn(100, 48, |area, buffer| ring.render(area, buffer)));
+        picture.lines().map(|line| line.chars().count()).max().unwrap()
+    };
+    let [none, half, full] = [0.0, 20.0, 40.0].map(reach);
+    assert!(full - none > 16 && (full - half).abs_diff(half - none) <= 2, "{none} {half} {full}");
+}
+
+#[test]
+fn a_click_on_a_spike_finds_its_range() {
+    for glyphs in Glyphs::value_variants() {
+        let ranges = ranges(40.0);
+        let ring = Ring { ranges: &ranges, labels: &[], centre: &[], skin: skin(*glyphs) };
+        let picture = drawn(44, 20, |area, buffer| ring.render(area, buffer));
+        let hot = skin(*glyphs).colour(Role::Warn);
+        let mut spike = picture.area.positions().filter(|at| picture[*at].fg == hot).peekable();
+        assert!(spike.peek().is_some());
+        assert!(spike.all(|at| ring.placement(picture.area).at(at, 256).contains(&64)), "{glyphs:?}");
     }
 }
 
-fn draw_bullets(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let amounts = [
-        (Some(11.0), Some(11.0), Some(12.0)),
-        (Some(11.0), Some(17.5), Some(11.0)),
-        (Some(16.0), Some(6.3), Some(12.0)),
-        (Some(16.0), Some(40.0), Some(40.0)),
-        (Some(16.0), None, None),
-        (None, Some(9.0), None),
+fn draw_lines(skin: Skin, area: Rect, buffer: &mut Buffer) {
+    let line = |usual: f64, late: f64| -> Vec<_> {
+        (0..60).map(|at| (!(20..26).contains(&at)).then_some(if at < 45 { usual } else { late })).collect()
+    };
+    let series = [
+        Series { values: &line(2e3, 4e3), role: Role::Accent, letter: '.' },
+        Series { values: &line(2e4, 6e5), role: Role::Warn, letter: '*' },
     ];
-    for (y, (owned, load, target)) in (area.y..area.bottom()).zip(amounts) {
-        let bullet = Bullet { amounts: Amounts { owned, load, target, full: 20.0 }, skin };
-        bullet.render(Rect { y, height: 1, ..area }, buffer);
+    let failures: Vec<_> = (0..60).map(|at| (20..26).contains(&at)).collect();
+    Lines { series: &series, failures: &failures, target_us: 3e5, skin }.render(area, buffer);
+}
+
+#[test]
+fn lines() {
+    insta::assert_snapshot!("lines_low", in_all_glyphs(38, 4, draw_lines));
+    insta::assert_snapshot!("lines_tall", in_all_glyphs(60, 10, draw_lines));
+}
+
+fn draw_bullets(skin: Skin, area: Rect, buffer: &mut Buffer) {
+    let loads = [Some(11.0), Some(17.5), Some(6.3), Some(40.0), None];
+    for (row, load) in area.rows().zip(loads) {
+        bullet::line(Amounts { load, fair: Some(11.0), full: 20.0 }, area.width, skin).render(row, buffer);
     }
 }
 
 #[test]
 fn bullet() {
-    insta::assert_snapshot!("bullet_glyphs", in_all_glyphs(20, 6, draw_bullets));
+    insta::assert_snapshot!("bullet_glyphs", in_all_glyphs(20, 5, draw_bullets));
     insta::assert_snapshot!("bullet_colours", in_all_colours(20, 2, draw_bullets));
 }
 
@@ -285,18 +302,6 @@ fn matrix() {
     insta::assert_snapshot!("matrix_colours", in_all_colours(60, 4, draw_matrix));
 }
 
-fn draw_sparks(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let values: Vec<Option<f64>> =
-        (0..40u32).map(|at| (!(18..22).contains(&at)).then(|| f64::from(at % 13) + 0.5)).collect();
-    Spark { values: &values, top: None, role: Role::Accent, skin }.render(area, buffer);
-}
-
-#[test]
-fn spark() {
-    insta::assert_snapshot!("spark_low", in_all_glyphs(30, 1, draw_sparks));
-    insta::assert_snapshot!("spark_high", in_all_glyphs(46, 4, draw_sparks));
-}
-
 const COLUMNS: [Column; 6] = [
     Column::text("NODE", 6, 16),
     Column::text("ST", 2, 2),
@@ -308,8 +313,7 @@ const COLUMNS: [Column; 6] = [
 
 fn rows() -> Vec<Vec<Cell>> {
     let row = |n: u32| {
-        let amounts =
-            Amounts { owned: Some(11.0), load: Some(f64::from(n) * 2.0), target: Some(12.0), full: 20.0 };
+        let amounts = Amounts { load: Some(f64::from(n) * 2.0), fair: Some(12.0), full: 20.0 };
         let history = (0..n * 3).map(|at| (at % 7 != 0).then_some(f64::from(at % 5))).collect();
         vec![
             Cell::text(format!("node-{n}")),
@@ -321,7 +325,7 @@ fn rows() -> Vec<Vec<Cell>> {
             } else {
                 Cell::number(format!("{}.1k", n % 4), Some(f64::from(n % 4)))
             },
-            Cell { content: Content::Spark(history), role: Role::Accent, key: None },
+            Cell { content: Content::Spark { values: history, top: 4.0 }, role: Role::Accent, key: None },
         ]
     };
     (1..=9).map(row).collect()
@@ -411,7 +415,7 @@ proptest! {
     fn every_size_is_drawn((width, height) in sizes(), x in 0u16..20, y in 0u16..20) {
         for glyphs in Glyphs::value_variants() {
             let skin = skin(*glyphs);
-            for draw in [draw_strip, draw_bullets, draw_heatmap, draw_ranks, draw_matrix, draw_sparks, draw_table, draw_footer, draw_help] {
+            for draw in [draw_ring, draw_lines, draw_bullets, draw_heatmap, draw_ranks, draw_matrix, draw_table, draw_footer, draw_help] {
                 // The area extends beyond the screen, and nothing may be drawn outside the area.
                 let screen = Rect::new(0, 0, width, height);
                 let mut buffer = Buffer::empty(screen);
@@ -435,10 +439,13 @@ proptest! {
         let area = Rect::new(0, 0, width, height);
         let skin = skin(Glyphs::Braille);
         let mut buffer = Buffer::empty(area);
-        Spark { values: &values, top: None, role: Role::Text, skin }.render(area, &mut buffer);
-        let cells: Vec<strip::Cell> =
-            values.iter().map(|load| strip::Cell { load: *load, marks: Marks::default() }).collect();
-        Strip { cells: &cells, cursor: Some(cursor), readout: Some("x"), notes: &[], skin }.render(area, &mut buffer);
+        spark::line(&values, 1.0, width, Role::Text, skin).render(area, &mut buffer);
+        let range = |load: &Option<f64>| Range { load: load.unwrap_or(0.0), role: Role::Text, stands_out: true, mark: None };
+        let ranges: Vec<Range> = values.iter().map(range).collect();
+        let labels = [Label { range: cursor, text: "1".into(), role: Role::Text }];
+        Ring { ranges: &ranges, labels: &labels, centre: &[], skin }.render(area, &mut buffer);
+        let series = [Series { values: &values, role: Role::Text, letter: '*' }];
+        Lines { series: &series, failures: &vec![true; values.len()], target_us: 3e5, skin }.render(area, &mut buffer);
         let buckets: Vec<Bucket> = values
             .windows(3)
             .filter_map(|w| Some(Bucket { low_us: w[0]?, high_us: w[1]?, count: w[2]? }))
@@ -457,8 +464,8 @@ proptest! {
         heatmap.read(area, Cursor { column: cursor, row });
         for pair in values.chunks(3) {
             let at = |index: usize| pair.get(index).copied().flatten();
-            let amounts = Amounts { owned: at(0), load: at(1), target: at(2), full: at(1).unwrap_or(1.0) };
-            Bullet { amounts, skin }.render(area, &mut buffer);
+            let amounts = Amounts { load: at(1), fair: at(2), full: at(0).unwrap_or(1.0) };
+            bullet::line(amounts, width, skin).render(area, &mut buffer);
             let rank = Rank { label: "1st", p50_us: at(0), p99_us: at(1), completes_quorum: true };
             let decider = Decider { name: "n", share: at(2).unwrap_or(0.0), role: Role::Text };
             Ranks { ranks: &[rank], deciders: &[decider], skin }.render(area, &mut buffer);

@@ -28,14 +28,6 @@ pub struct NodeCell {
     pub node: u16,
     /// How many seconds its sample covers.
     pub seconds: u16,
-    /// Gets that it coordinated.
-    pub gets: u32,
-    /// Puts and deletes that it coordinated.
-    pub puts: u32,
-    /// Zero if there were no gets.
-    pub read_p99_us: u32,
-    /// Zero if there were no puts.
-    pub write_p99_us: u32,
 }
 
 /// Acknowledgements of one kind of operation.
@@ -56,6 +48,8 @@ pub struct Slot {
     pub writes: OpStats,
     /// The nodes that sent a sample.
     pub nodes: Vec<NodeCell>,
+    /// The responses of each replica, indexed by [`super::History::index_of`].
+    pub served: Counts,
     /// Acknowledgements of gets, and of puts and deletes.
     pub acks: [Acks; 2],
 }
@@ -121,20 +115,15 @@ impl Slot {
         let mut tallies: Vec<(u16, [Tally; 2])> =
             replica_stats.tallies().filter_map(|(node, tallies)| Some((index_of(node)?, tallies))).collect();
         tallies.sort_by_key(|(index, _)| *index);
+        let served =
+            tallies.iter().map(|(index, [gets, puts])| (*index, gets.count.saturating_add(puts.count)));
+        self.served.absorb(&served.collect());
         let [gets, puts] = &mut self.acks;
         gets.insert(&sample.gets, tallies.iter().map(|(index, [tally, _])| (*index, tally.decided)));
         puts.insert(&sample.puts, tallies.iter().map(|(index, [_, tally])| (*index, tally.decided)));
         self.reads.insert(&sample.gets);
         self.writes.insert(&sample.puts);
-        let p99 = |operations: &OperationSample| operations.latencies.quantile_us(990_000).unwrap_or(0);
-        self.nodes.push(NodeCell {
-            node,
-            seconds: u16::try_from(sample.seconds.max(1)).unwrap_or(u16::MAX),
-            gets: u32::try_from(sample.gets.count()).unwrap_or(u32::MAX),
-            puts: u32::try_from(sample.puts.count()).unwrap_or(u32::MAX),
-            read_p99_us: p99(&sample.gets),
-            write_p99_us: p99(&sample.puts),
-        });
+        self.nodes.push(NodeCell { node, seconds: u16::try_from(sample.seconds.max(1)).unwrap_or(u16::MAX) });
         true
     }
 
@@ -143,14 +132,14 @@ impl Slot {
         self.nodes.iter().find(|cell| cell.node == node)
     }
 
-    /// Merges a later slot by summing counts and taking the maximum of percentiles. Skips acknowledgements,
-    /// which columns do not use.
+    /// Merges a later slot by summing its counts. Skips acknowledgements, which columns do not use.
     pub fn absorb(&mut self, other: &Self) {
         self.reads.absorb(&other.reads);
         self.writes.absorb(&other.writes);
+        self.served.absorb(&other.served);
         for cell in &other.nodes {
             match self.nodes.iter_mut().find(|ours| ours.node == cell.node) {
-                Some(ours) => ours.absorb(cell),
+                Some(ours) => ours.seconds = ours.seconds.saturating_add(cell.seconds),
                 None => self.nodes.push(*cell),
             }
         }
@@ -160,20 +149,6 @@ impl Slot {
     pub fn bytes(&self) -> usize {
         let acks: usize = self.acks.iter().map(Acks::bytes).sum();
         let nodes = self.nodes.capacity() * size_of::<NodeCell>();
-        self.reads.digest.bytes() + self.writes.digest.bytes() + nodes + acks
-    }
-}
-
-impl NodeCell {
-    pub fn ops_per_s(&self) -> f64 {
-        (f64::from(self.gets) + f64::from(self.puts)) / f64::from(self.seconds.max(1))
-    }
-
-    fn absorb(&mut self, other: &Self) {
-        self.seconds = self.seconds.saturating_add(other.seconds);
-        self.gets = self.gets.saturating_add(other.gets);
-        self.puts = self.puts.saturating_add(other.puts);
-        self.read_p99_us = self.read_p99_us.max(other.read_p99_us);
-        self.write_p99_us = self.write_p99_us.max(other.write_p99_us);
+        self.reads.digest.bytes() + self.writes.digest.bytes() + self.served.bytes() + nodes + acks
     }
 }

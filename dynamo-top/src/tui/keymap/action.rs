@@ -100,23 +100,12 @@ const fn describe(pane: Pane) -> &'static str {
     }
 }
 
-/// Footer hints that precede a pane's own, most important first.
-pub(super) const BEFORE: [Action; 3] = [Action::Palette, Action::Filter, Action::Sort];
+/// The footer begins with these views, except for the open one.
+pub(super) const VIEWS: [Pane; 4] = [Pane::Overview, Pane::Ring, Pane::Nodes, Pane::Latency];
 
-/// Footer hints that follow a pane's own.
-pub(super) const AFTER: [Action; 11] = [
-    Action::Freeze,
-    Action::StepBack,
-    Action::Quit,
-    Action::Baseline,
-    Action::Copy,
-    Action::NextPane,
-    Action::TimeZoomIn,
-    Action::Live,
-    Action::SwitchMetric,
-    Action::Theme,
-    Action::Help,
-];
+/// Footer hints that follow a pane's own. The help lists the other keys.
+pub(super) const AFTER: [Action; 5] =
+    [Action::StepBack, Action::Filter, Action::Sort, Action::Quit, Action::Help];
 
 impl Action {
     /// All actions, in help order.
@@ -133,9 +122,9 @@ impl Action {
     /// The footer label. Opposite directions share one.
     pub const fn label(self) -> &'static str {
         match self {
-            Self::Palette => "cmd",
+            Self::Palette => "more",
             Self::NextPane | Self::PreviousPane => "pane",
-            Self::Show(_) => "show",
+            Self::Show(pane) => pane.name(),
             Self::Up | Self::Down => "select",
             Self::Left | Self::Right => "cursor",
             Self::PageUp | Self::PageDown => "page",

@@ -13,7 +13,8 @@ impl From<Rgb> for Color {
     }
 }
 
-/// `None` means the terminal's default foreground.
+/// `None` means the terminal's default foreground. The default scheme has middle tones, because the background
+/// is unknown.
 pub(super) fn rgb(scheme: Scheme, role: Role) -> Option<Rgb> {
     let by_scheme = |dark, light, colour_blind| {
         Some(match scheme {
@@ -24,15 +25,15 @@ pub(super) fn rgb(scheme: Scheme, role: Role) -> Option<Rgb> {
     };
     match role {
         Role::Text | Role::Title | Role::Selected => None,
-        Role::Dim => by_scheme(Rgb(138, 138, 148), Rgb(110, 110, 120), Rgb(145, 145, 150)),
-        Role::Gap => by_scheme(Rgb(110, 110, 120), Rgb(150, 150, 160), Rgb(110, 110, 115)),
-        Role::Focus | Role::Accent => by_scheme(Rgb(95, 200, 235), Rgb(0, 95, 175), Rgb(86, 180, 233)),
-        Role::Good => by_scheme(Rgb(100, 205, 110), Rgb(0, 125, 45), Rgb(60, 150, 255)),
-        Role::Warn => by_scheme(Rgb(240, 195, 70), Rgb(155, 95, 0), Rgb(240, 228, 66)),
-        Role::Bad => by_scheme(Rgb(255, 95, 85), Rgb(195, 0, 30), Rgb(235, 115, 20)),
-        Role::Objective => by_scheme(Rgb(255, 150, 190), Rgb(170, 0, 110), Rgb(230, 150, 195)),
-        Role::Transfer => by_scheme(Rgb(190, 145, 255), Rgb(105, 45, 185), Rgb(205, 160, 225)),
-        Role::Baseline => by_scheme(Rgb(130, 165, 220), Rgb(70, 100, 165), Rgb(170, 185, 205)),
+        Role::Dim => by_scheme(Rgb(128, 132, 142), Rgb(110, 110, 120), Rgb(145, 145, 150)),
+        Role::Gap => by_scheme(Rgb(110, 112, 120), Rgb(150, 150, 160), Rgb(110, 110, 115)),
+        Role::Focus | Role::Accent => by_scheme(Rgb(20, 140, 220), Rgb(0, 95, 175), Rgb(86, 180, 233)),
+        Role::Good => by_scheme(Rgb(25, 150, 70), Rgb(0, 125, 45), Rgb(60, 150, 255)),
+        Role::Warn => by_scheme(Rgb(192, 130, 0), Rgb(155, 95, 0), Rgb(240, 228, 66)),
+        Role::Bad => by_scheme(Rgb(240, 65, 65), Rgb(195, 0, 30), Rgb(235, 115, 20)),
+        Role::Objective => by_scheme(Rgb(215, 90, 160), Rgb(170, 0, 110), Rgb(230, 150, 195)),
+        Role::Transfer => by_scheme(Rgb(160, 105, 240), Rgb(105, 45, 185), Rgb(205, 160, 225)),
+        Role::Baseline => by_scheme(Rgb(100, 135, 195), Rgb(70, 100, 165), Rgb(170, 185, 205)),
     }
 }
 
@@ -61,12 +62,12 @@ pub(super) fn sixteen(scheme: Scheme, role: Role) -> Option<Color> {
 fn gradient_stops(scheme: Scheme) -> [Rgb; 6] {
     match scheme {
         Scheme::Dark => [
-            Rgb(70, 78, 140),
-            Rgb(46, 118, 160),
-            Rgb(40, 158, 140),
-            Rgb(112, 196, 92),
-            Rgb(236, 206, 60),
-            Rgb(255, 232, 190),
+            Rgb(80, 88, 160),
+            Rgb(46, 116, 175),
+            Rgb(30, 138, 150),
+            Rgb(60, 152, 90),
+            Rgb(160, 146, 20),
+            Rgb(228, 132, 0),
         ],
         Scheme::Light => [
             Rgb(178, 196, 216),
@@ -160,6 +161,23 @@ mod tests {
         assert_eq!(nearest_indexed(Rgb(128, 128, 128)), Color::Indexed(244));
         assert_eq!(nearest_indexed(Rgb(0, 0, 0)), Color::Indexed(16));
         assert_eq!(nearest_indexed(Rgb(95, 200, 235)), Color::Indexed(80));
+    }
+
+    /// The relative luminance of WCAG 2.
+    fn luminance(Rgb(red, green, blue): Rgb) -> f64 {
+        let linear = |value: u8| ((f64::from(value) / 255.0 + 0.055) / 1.055).powf(2.4);
+        0.2126 * linear(red) + 0.7152 * linear(green) + 0.0722 * linear(blue)
+    }
+
+    #[test]
+    fn default_colours_are_legible_on_dark_and_light_backgrounds() {
+        for role in
+            [Role::Dim, Role::Accent, Role::Good, Role::Warn, Role::Bad, Role::Objective, Role::Transfer]
+        {
+            let own = luminance(rgb(Scheme::default(), role).unwrap()) + 0.05;
+            let on_dark = own / (luminance(Rgb(30, 30, 30)) + 0.05);
+            assert!(on_dark >= 3.0 && 1.05 / own >= 3.0, "{role:?}");
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! A line of key hints, as many as fit. The last one, which leads to help, is always shown.
+//! A line of key hints, as many as fit. The last two, for quitting and for help, are always shown.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -17,22 +17,17 @@ pub struct Hint {
 
 impl Hint {
     fn width(&self) -> u16 {
-        width(&self.key).saturating_add(width(&self.label)).saturating_add(self.gap())
-    }
-
-    /// A single symbol needs no space before its label.
-    fn gap(&self) -> u16 {
-        let mut chars = self.key.chars();
-        let is_symbol =
-            chars.next().is_some_and(|letter| !letter.is_alphanumeric()) && chars.next().is_none();
-        u16::from(!is_symbol)
+        width(&self.key).saturating_add(1).saturating_add(width(&self.label))
     }
 }
+
+/// The space between two hints.
+const GAP: u16 = 2;
 
 /// One line of hints.
 #[derive(Debug, Clone, Copy)]
 pub struct Footer<'a> {
-    /// Most important first. The last one is always shown.
+    /// Most important first. The last two are always shown.
     pub hints: &'a [Hint],
     pub skin: Skin,
 }
@@ -40,21 +35,20 @@ pub struct Footer<'a> {
 impl Footer<'_> {
     /// The index and area of each visible hint, for hit testing.
     pub fn positions(&self, area: Rect) -> Vec<(usize, Rect)> {
-        let Some((last, others)) = self.hints.split_last() else { return Vec::new() };
+        let optional = self.hints.len().saturating_sub(2);
+        let reserved: u16 = self.hints.iter().skip(optional).map(|hint| hint.width() + GAP).sum();
         let mut positions = Vec::new();
-        let mut x = 0u16;
-        for (index, hint) in others.iter().enumerate() {
-            // Reserve two spaces and room for the last hint.
-            if x.saturating_add(hint.width()).saturating_add(2).saturating_add(last.width()) > area.width {
-                break;
+        let mut x = 1_u16;
+        let mut is_full = false;
+        for (index, hint) in self.hints.iter().enumerate() {
+            is_full |= x.saturating_add(hint.width()).saturating_add(reserved) > area.width;
+            if index >= optional || !is_full {
+                let place = Rect::new(area.x.saturating_add(x), area.y, hint.width(), 1);
+                positions.push((index, place.intersection(area)));
+                x = x.saturating_add(hint.width() + GAP);
             }
-            positions.push((index, x, hint.width()));
-            x += hint.width() + 2;
         }
-        positions.push((others.len(), x.min(area.width.saturating_sub(last.width())), last.width()));
-        let place =
-            |x: u16, columns_wide: u16| Rect::new(area.x + x, area.y, columns_wide, 1).intersection(area);
-        positions.into_iter().map(|(index, x, columns_wide)| (index, place(x, columns_wide))).collect()
+        positions
     }
 }
 
@@ -64,7 +58,7 @@ impl Widget for &Footer<'_> {
         for (index, place) in self.positions(area) {
             let Some(hint) = self.hints.get(index) else { continue };
             let x = put(buf, place, (0, 0), &hint.key, self.skin.style(Role::Accent));
-            put(buf, place, (x + hint.gap(), 0), &hint.label, self.skin.style(Role::Dim));
+            put(buf, place, (x + 1, 0), &hint.label, self.skin.style(Role::Dim));
         }
     }
 }

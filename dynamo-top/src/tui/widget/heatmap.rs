@@ -11,7 +11,7 @@ use ratatui::widgets::Widget;
 
 use super::Skin;
 use super::paint::{fit, put, set_cell, set_style};
-use crate::text::short_millis;
+use crate::text::round_latency;
 use crate::tui::theme::Role;
 
 pub use axis::{Mark, Tick};
@@ -132,16 +132,10 @@ impl Heatmap<'_> {
     }
 
     fn draw_gutter(&self, buf: &mut Buffer, area: Rect, plan: &Layout) {
-        let objective = self.objective_us.and_then(|us| plan.rows.row_of(us));
         for row in 0..plan.rows.count() {
             let y = plan.rows.count() - 1 - row;
-            // Label every row of a short map, and every other row of a tall one.
-            if plan.rows.count() <= 8 || row % 2 == 0 {
-                let label = format!("{:>5}", short_millis(plan.rows.bounds(row).0));
-                put(buf, area, (0, y), &label, self.skin.style(Role::Dim));
-            }
-            if objective == Some(row) {
-                set_cell(buf, area, (5, y), self.skin.glyphs.objective(), self.skin.style(Role::Objective));
+            if let Some(us) = plan.rows.round_bound(row) {
+                put(buf, area, (0, y), &format!("{:>6}", round_latency(us)), self.skin.style(Role::Dim));
             }
             set_cell(buf, area, (6, y), self.skin.glyphs.vertical_line(), self.skin.style(Role::Dim));
         }

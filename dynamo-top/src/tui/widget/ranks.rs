@@ -102,11 +102,8 @@ impl Ranks<'_> {
         put(buf, area, (names + 1, y), &percent, style);
         let start = names + 1 + PERCENT + 1;
         let bar = area.width.saturating_sub(start);
-        let filled = decider.share.clamp(0.0, 1.0) * f64::from(bar);
-        for x in 0..bar {
-            let glyph = self.skin.glyphs.filling((filled - f64::from(x)).clamp(0.0, 1.0));
-            set_cell(buf, area, (start + x, y), glyph, style);
-        }
+        let glyphs = self.skin.glyphs.bar().to_string().repeat(cells(decider.share, bar).into());
+        put(buf, area, (start, y), &glyphs, style);
     }
 }
 

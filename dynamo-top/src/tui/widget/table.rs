@@ -6,24 +6,28 @@ mod order;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
-use ratatui::widgets::Widget;
+use ratatui::text::Line;
+use ratatui::widgets::{Row, Widget};
 
 pub use columns::Column;
 pub use order::{Sort, order};
 
-use super::Skin;
-use super::bullet::{Amounts, Bullet};
-use super::paint::{put, truncate_to, width};
-use super::spark::Spark;
+use super::bullet::{self, Amounts};
+use super::paint::{truncate_to, width};
+use super::{Skin, spark};
 use crate::tui::theme::Role;
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Content {
     Text(String),
-    /// A bullet chart.
+    /// A bar of load.
     Bullet(Amounts),
     /// A sparkline.
-    Spark(Vec<Option<f64>>),
+    Spark {
+        values: Vec<Option<f64>>,
+        /// The value of the tallest bar.
+        top: f64,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -73,9 +77,6 @@ pub enum Hit {
     Row(usize),
 }
 
-/// The left margin: the selection marker and a space.
-const MARGIN: u16 = 2;
-
 impl Table<'_> {
     /// The clickable areas.
     pub fn hits(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> {
@@ -86,12 +87,9 @@ impl Table<'_> {
     }
 
     fn headings(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> + use<> {
-        let placement = columns::lay_out(self.columns, area.width.saturating_sub(MARGIN));
-        placement.into_iter().map(move |placement| {
-            // The first heading includes the margin.
-            let from = if placement.x == 0 { 0 } else { MARGIN + placement.x };
-            let width = MARGIN + placement.x + placement.width - from;
-            (Rect::new(area.x + from, area.y, width, 1).intersection(area), Hit::Heading(placement.column))
+        columns::lay_out(self.columns, area.width).into_iter().map(move |placement| {
+            let heading = Rect::new(area.x + placement.x, area.y, placement.gap + placement.width, 1);
+            (heading.intersection(area), Hit::Heading(placement.column))
         })
     }
 
@@ -102,84 +100,79 @@ impl Table<'_> {
         (selected + 1).saturating_sub(shown).min(self.rows.len().saturating_sub(shown))
     }
 
-    fn draw_heading(&self, buf: &mut Buffer, area: Rect, placement: &columns::ColumnLayout, column: &Column) {
+    fn heading(&self, placement: &columns::ColumnLayout, column: &Column) -> Line<'static> {
         let glyphs = self.skin.glyphs;
+        let (sign, role) = match self.sort.filter(|sort| sort.column == placement.column) {
+            Some(sort) if sort.descending => (glyphs.descending(), Role::Accent),
+            Some(_) => (glyphs.ascending(), Role::Accent),
+            None => (' ', Role::Dim),
+        };
         let title = truncate_to(column.title, placement.width, glyphs.ellipsis());
-        let shift = if column.is_right_aligned { placement.width.saturating_sub(width(&title)) } else { 0 };
-        let x = MARGIN + placement.x + shift;
-        let sort = self.sort.filter(|sort| sort.column == placement.column);
-        let style = self.skin.style(if sort.is_some() { Role::Accent } else { Role::Dim });
-        if let Some(sort) = sort {
-            // Use the gap before the title, so that the indicator is never truncated.
-            let sign = if sort.descending { glyphs.descending() } else { glyphs.ascending() };
-            put(buf, area, (x - 1, 0), &sign.to_string(), style);
-        }
-        put(buf, area, (x, 0), &title, style);
+        let indent = indent(&title, placement.width, column);
+        let gap = usize::from(placement.gap);
+        self.skin.span(format!("{indent}{sign:>gap$}{title}"), role).into()
     }
 
-    fn draw_cell(
-        &self,
-        buf: &mut Buffer,
-        area: Rect,
-        cell: &Cell,
-        is_right_aligned: bool,
-        is_selected: bool,
-    ) {
+    fn content(&self, cell: &Cell, placement: &columns::ColumnLayout, column: &Column) -> Line<'static> {
         match &cell.content {
             Content::Text(text) => {
-                let text = truncate_to(text, area.width, self.skin.glyphs.ellipsis());
-                let shift = if is_right_aligned { area.width.saturating_sub(width(&text)) } else { 0 };
-                let style = self.skin.style(cell.role);
-                put(buf, area, (shift, 0), &text, style.patch(self.selected_style(is_selected)));
+                let text = truncate_to(text, placement.width, self.skin.glyphs.ellipsis());
+                self.skin.span(indent(&text, placement.width, column) + &text, cell.role).into()
             }
-            Content::Bullet(amounts) => (&Bullet { amounts: *amounts, skin: self.skin }).render(area, buf),
-            Content::Spark(values) => {
-                (&Spark { values, top: None, role: cell.role, skin: self.skin }).render(area, buf);
+            Content::Bullet(amounts) => bullet::line(*amounts, placement.width, self.skin),
+            Content::Spark { values, top } => {
+                spark::line(values, *top, placement.width, cell.role, self.skin)
             }
         }
     }
+}
 
-    fn selected_style(&self, is_selected: bool) -> Style {
-        if is_selected { self.skin.style(Role::Selected) } else { Style::new() }
-    }
+/// The spaces that align a text in its column.
+fn indent(text: &str, available: u16, column: &Column) -> String {
+    let spaces = if column.is_right_aligned { available.saturating_sub(width(text)) } else { 0 };
+    " ".repeat(spaces.into())
 }
 
 impl Widget for &Table<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
-        let placement = columns::lay_out(self.columns, area.width.saturating_sub(MARGIN));
-        for placement in &placement {
-            if let Some(column) = self.columns.get(placement.column) {
-                self.draw_heading(buf, area, placement, column);
-            }
-        }
+        let layout = columns::lay_out(self.columns, area.width);
+        let placed =
+            || layout.iter().filter_map(|placement| Some((placement, self.columns.get(placement.column)?)));
         let first = self.first(area);
-        for (y, (index, row)) in (1..area.height).zip(self.rows.iter().enumerate().skip(first)) {
+        let end = self.rows.len().min(first + usize::from(area.height.saturating_sub(1)));
+        let row = |(index, cells): (usize, &Vec<Cell>)| {
             let is_selected = self.selected == Some(index);
-            if is_selected {
-                let line = Rect { y: area.y + y, height: 1, ..area }.intersection(buf.area);
-                buf.set_style(line, self.skin.style(Role::Selected));
-                put(
-                    buf,
-                    area,
-                    (0, y),
-                    &self.skin.glyphs.selected().to_string(),
-                    self.skin.style(Role::Selected),
-                );
-            }
-            for placement in &placement {
-                let is_right_aligned =
-                    self.columns.get(placement.column).is_some_and(|column| column.is_right_aligned);
-                if let Some(cell) = row.get(placement.column) {
-                    let x = area.x.saturating_add(MARGIN + placement.x);
-                    let place = Rect::new(x, area.y + y, placement.width, 1).intersection(area);
-                    self.draw_cell(buf, place, cell, is_right_aligned, is_selected);
+            let mut marker = if is_selected {
+                self.skin.glyphs.selected()
+            } else if index + 1 == end && end < self.rows.len() {
+                self.skin.glyphs.ellipsis()
+            } else {
+                ' '
+            };
+            let lines = placed().map(|(placement, column)| {
+                let cell = cells.get(placement.column);
+                let mut line = cell.map(|cell| self.content(cell, placement, column)).unwrap_or_default();
+                if is_selected {
+                    // Reversed, each colour would become a background of its own, and a chart its negative.
+                    let is_text = cell.is_some_and(|cell| matches!(cell.content, Content::Text(_)));
+                    for span in &mut line.spans {
+                        span.style = if is_text { Style::new() } else { span.style.not_reversed() };
+                    }
                 }
-            }
-        }
-        if first + usize::from(area.height.saturating_sub(1)) < self.rows.len() && area.height > 1 {
-            let more = self.skin.glyphs.ellipsis().to_string();
-            // Draw at x = 1, because the last visible row may have the selection marker.
-            put(buf, area, (1, area.height - 1), &more, self.skin.style(Role::Dim));
-        }
+                let gap = usize::from(placement.gap);
+                line.spans.insert(0, format!("{:gap$}", std::mem::replace(&mut marker, ' ')).into());
+                line
+            });
+            Row::new(lines.collect::<Vec<_>>()).style(self.skin.style(if is_selected {
+                Role::Selected
+            } else {
+                Role::Text
+            }))
+        };
+        let rows = self.rows.iter().enumerate().take(end).skip(first).map(row);
+        ratatui::widgets::Table::new(rows, layout.iter().map(|placement| placement.gap + placement.width))
+            .header(Row::new(placed().map(|(placement, column)| self.heading(placement, column))))
+            .column_spacing(0)
+            .render(area, buf);
     }
 }

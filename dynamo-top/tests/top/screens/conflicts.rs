@@ -37,7 +37,7 @@ fn a_key_is_listed_once_until_it_is_resolved_and_again_when_rewinding() {
     page(&mut app, 1, &[conflict(b"a", 2), conflict(b"b", 2)], false);
     page(&mut app, 2, &[conflict(b"b", 3)], false);
     assert!(!app.poll_targets().focus.conflicts);
-    let listed = ["CONFLICTS 2 in all buckets", "▶ default 3 9 10s partition or outage b"];
+    let listed = ["Conflicts 2 in all buckets", "▶default 3 9 10s partition or outage b"];
     assert_shows(&press(&mut app, "F"), &listed);
     assert!(app.poll_targets().focus.conflicts && app.poll_targets().lookup.is_none());
     play_with(&mut app, 10..20, |sample| sample.state.as_mut().unwrap().store.conflicts = 0);
@@ -54,7 +54,7 @@ fn a_long_index_keeps_the_keys_with_most_siblings() {
     (all[0].note.siblings, all[899].note.siblings) = (9, 7);
     page(&mut app, 1, &all[..600], true);
     page(&mut app, 1, &all[600..], false);
-    assert_shows(&press(&mut app, "F"), &["500 of about 900", "▶ default 9 "]);
+    assert_shows(&press(&mut app, "F"), &["500 of about 900", "▶default 9 "]);
     page(&mut app, 1, &all[1..600], true);
     assert_eq!(model(&app).conflicts.unwrap().rows[0].siblings, 7);
 }

@@ -22,17 +22,17 @@ fn percentiles_cover_the_same_minute_at_every_width() {
         });
     }
     for width in [56, 80, 140, 200] {
-        assert_shows(&screen_of(&app, width, 60), &["WRITE LATENCY (ms, last 60s) p50 4.1 p99 51 "]);
+        assert_shows(&screen_of(&app, width, 60), &["p50 4.1 ms p99 51 ms"]);
     }
 }
 
 #[test]
 fn the_objective_line_and_the_markers_are_labelled() {
     for (width, height) in [(80, 24), (120, 40), (200, 60)] {
-        assert_shows(
-            &screen_of(&one_died(), width, height),
-            &["┄ alert threshold 20 ms", "D down S started"],
-        );
+        let mut app = one_died();
+        assert_shows(&screen_of(&app, width, height), &["300 ms", "100 ms", "10 ms", "1 ms"]);
+        app.ui.pane = Pane::Latency;
+        assert_shows(&screen_of(&app, width, height), &["┄ alert threshold 20 ms", "D down"]);
     }
 }
 
@@ -43,12 +43,15 @@ fn a_large_screen_has_every_column_and_lists_clients_and_buckets() {
         app.ui.pane = pane;
         let screen = screen_of(&app, 200, 60);
         // An ellipsis in the margin only marks further rows.
-        assert!(!screen.replace("\n …", "").contains('…'), "{screen}");
+        assert!(!screen.replace("│…", "").contains('…'), "{screen}");
         if pane == Pane::Nodes {
             assert_shows(&screen, &NODE_COLUMNS.map(|column| column.title));
         }
         if matches!(pane, Pane::Overview | Pane::Nodes) {
-            assert_shows(&screen, &["token:shop", "logs 20 2.0M"]);
+            assert_shows(&screen, &["token:shop"]);
+        }
+        if pane == Pane::Nodes {
+            assert_shows(&screen, &["logs 20 2.0M"]);
         }
     }
     assert_shows(
@@ -63,17 +66,14 @@ fn each_heading_of_the_node_table_is_one_word() {
 }
 
 #[test]
-fn tabs_are_whole_words_and_include_the_current_pane() {
+fn one_line_leads_to_the_other_views_and_to_help() {
     let mut app = until(1);
-    for (pane, width) in Pane::TABS.into_iter().flat_map(|pane| [79, 80, 120, 140].map(|width| (pane, width)))
-    {
+    for pane in Pane::TABS {
         app.ui.pane = pane;
-        let screen = screen_of(&app, width, 24);
-        let bar = screen.lines().nth(22).unwrap();
-        let tabs = bar.split_whitespace().filter(|tab| *tab != "more");
-        let shown: Vec<_> = tabs.map(|tab| Pane::named(&tab[2..]).expect(bar)).collect();
-        assert!(shown.contains(&pane), "{bar}");
-        assert_eq!(bar.contains("more"), shown != Pane::TABS, "{bar}");
+        let screen = screen_of(&app, 80, 24);
+        let keys = screen.lines().last().unwrap();
+        let back = if pane == Pane::Overview { "2 ring" } else { "1 overview" };
+        assert_shows(keys, &[back, ": more", "q quit ? help"]);
     }
 }
 
@@ -82,7 +82,7 @@ fn the_heat_map_cursor_is_visible_while_history_is_short() {
     let mut app = until(10);
     press(&mut app, "4k");
     let frame = frame_of(&app, 80, 24);
-    assert!((0..24).any(|y| frame[(79, y)].modifier.contains(Modifier::REVERSED)));
+    assert!((0..24).any(|y| frame[(78, y)].modifier.contains(Modifier::REVERSED)));
 }
 
 #[test]

@@ -20,15 +20,15 @@ fn the_number_beside_a_load_bar_is_what_the_bar_draws() {
         press(&mut app, key);
         for (width, height) in [(80, 24), (200, 60)] {
             let screen = screen_of(&app, width, height);
-            let [busy, idle] = ["  node-1 up", "  node-3 up"].map(|start| {
-                let row = screen.lines().find(|line| line.starts_with(start)).unwrap();
-                let (bar, rest) = row.split_at(row.find('┆').unwrap());
+            let [busy, idle] = [" node-1 ", " node-3 "].map(|name| {
+                let row = screen.lines().find(|line| line.contains(name) && line.contains('━')).unwrap();
+                let (bar, rest) = row.split_at(row.rfind(['━', '╍']).unwrap());
                 let number = rest.split(' ').find_map(|word| word.parse::<u32>().ok());
-                (number, bar.matches('█').count() + rest.matches('▓').count())
+                (number, bar.matches(['━', '╍']).count() + 1)
             });
             assert_eq!((busy.0, idle.0), (Some(450), Some(150)), "{screen}");
             assert!(busy.1.abs_diff(3 * idle.1) <= 3, "{screen}");
-            assert_shows(&screen, &["LOAD/TARGET served/s", "300 get/s 150 put/s", "load skew 1.29"]);
+            assert_shows(&screen, &["LOAD SERVED/S", "300 get/s 150 put/s", "load skew 1.29"]);
         }
     }
 }
@@ -51,7 +51,7 @@ fn a_site_without_readers_adds_no_load_skew() {
 #[test]
 fn healthy_links_within_a_site_are_left_to_the_zones_pane() {
     let mut app = busy();
-    assert!(!press(&mut app, "3").contains("ZONES"));
+    assert!(!press(&mut app, "3").contains("Zones"));
     assert_shows(&press(&mut app, "Z"), &["zone-1 zone-2 up"]);
     assert_shows(&press(&mut until(60), "3"), &["zone-1 zone-3 down"]);
 }

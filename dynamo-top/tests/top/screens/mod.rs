@@ -9,6 +9,7 @@ mod outliers;
 mod ranges;
 mod reports;
 mod rewind;
+mod verdict;
 mod zones;
 
 use dynamo_top::app::{App, Event};
@@ -54,7 +55,8 @@ fn play_with(app: &mut App, seconds: std::ops::Range<u64>, change: impl Fn(&mut 
 
 #[track_caller]
 fn assert_shows(screen: &str, texts: &[&str]) {
-    let words = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = screen.replace(['│', '╭', '╮', '╰', '╯'], " ");
+    let words = words.split_whitespace().collect::<Vec<_>>().join(" ");
     for text in texts {
         assert!(words.contains(text), "`{text}` is missing:\n{screen}");
     }
@@ -70,8 +72,8 @@ fn names(app: &App) -> Vec<String> {
 fn overview_shows_a_down_node_at_every_size() {
     for (width, height) in [(80, 24), (120, 40), (200, 60), (40, 12), (20, 5)] {
         let screen = screen_of(&one_died(), width, height);
-        assert!(screen.contains("1 down") || width < 30, "{screen}");
-        assert!(screen.contains("node-3 down"), "{screen}");
+        assert!(screen.contains("2 of 3 up") || width < 30, "{screen}");
+        assert_shows(&screen, &["node-3 down"]);
         insta::assert_snapshot!(format!("overview_{width}x{height}"), screen);
     }
 }
@@ -95,7 +97,7 @@ fn ascii_mode_renders_only_ascii() {
 }
 
 /// The non-ASCII characters of code page 437 that the dashboard uses.
-const CONSOLE: &str = "░▒▓█▄▌│─├┤·○♦▲▼►←→↑↓¼½";
+const CONSOLE: &str = "░▒▓█▄│─═┌┐└┘├┤·■√▲▼►←→↑↓";
 
 #[test]
 fn console_mode_renders_only_cp437() {
@@ -131,7 +133,7 @@ fn a_cluster_that_is_down_is_shown_as_down() {
         app.update(Event::Response(Response::new(START_MS, address(n), answer)));
     }
     let screen = screen_of(&app, 80, 24);
-    assert!(screen.contains("DOWN") && screen.contains("3 down"), "{screen}");
+    assert!(screen.contains("DOWN") && screen.contains("0 of 3 up"), "{screen}");
     insta::assert_snapshot!("nobody", screen);
     let command = |app: &App| view::command(&model(app), &app.ui, "dynamo-ctl");
     act(&mut app, &[Action::Down]);
@@ -147,7 +149,7 @@ fn help_overlay_opens_and_closes() {
     act(&mut app, &[Action::Help]);
     assert!(screen_of(&app, 80, 24).contains("Toggle help"), "{}", screen_of(&app, 80, 24));
     let whole = screen_of(&app, 80, 100);
-    assert!(whole.contains("WAITED-ON") && whole.contains("● no quorum"), "{whole}");
+    assert!(whole.contains("WAITED-ON") && whole.contains("a range without a quorum"), "{whole}");
     act(&mut app, &[Action::Back]);
     assert_eq!(screen_of(&app, 80, 24), before);
 }
@@ -190,9 +192,11 @@ fn dead_node_becomes_stale_then_down_with_a_finding() {
 
 #[test]
 fn lost_quorum_is_a_symptom_of_down_nodes() {
-    let app = until(SECOND_DEATH_S + 12);
+    let mut app = until(SECOND_DEATH_S + 12);
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
     assert_eq!(codes[..4], ["down", "no-quorum", "failures", "down"]);
+    assert_shows(&screen_of(&app, 80, 24), &["× 256 without quorum"]);
+    act(&mut app, &[Action::Show(Pane::Findings)]);
     let screen = screen_of(&app, 80, 24);
     assert!(screen.contains("   ! 64 of 64 partitions have no quorum: reads and writes fail"), "{screen}");
 }
@@ -358,7 +362,7 @@ fn filter_matches_names_case_insensitively() {
     assert!(screen_of(&app, 80, 24).contains("/NODE-2"));
     act(&mut app, &[Action::Show(Pane::Maintenance)]);
     let screen = screen_of(&app, 80, 24);
-    assert!(screen.contains("  node-2") && !screen.contains("  node-1"), "{screen}");
+    assert!(screen.contains("│ node-2") && !screen.contains("│ node-1"), "{screen}");
     act(&mut app, &[Action::Show(Pane::Matrix)]);
     assert!(!screen_of(&app, 80, 24).contains("/NODE-2"), "nothing is left out there");
     act(&mut app, &[Action::Show(Pane::Findings)]);
@@ -407,13 +411,18 @@ fn each_restart_logs_an_event() {
 }
 
 #[test]
-fn the_banner_grows_until_every_cause_has_its_command() {
-    for (width, height) in [(80, 24), (120, 40), (200, 60)] {
-        let screen = screen_of(&until(SECOND_DEATH_S + 12), width, height);
-        for command in ["node show node-2", "node show node-3", "ring owners cart:42 --bucket default"] {
-            assert!(screen.contains(&format!("$ dynamo-ctl {command}\n")), "{screen}");
-        }
+fn problems_never_move_the_ring_or_the_charts() {
+    for (width, height) in [(80, 24), (120, 36), (200, 60)] {
+        let rows = |app: &App| {
+            let screen = screen_of(app, width, height);
+            ["╭ Ring load", "╭ Write", "p50"]
+                .map(|text| screen.lines().position(|line| line.contains(text)).unwrap())
+        };
+        let broken = until(SECOND_DEATH_S + 12);
+        assert_eq!(rows(&broken), rows(&until(10)));
+        assert_shows(&screen_of(&broken, width, height), &["! node-2 is down", "more in :findings"]);
     }
+    assert_shows(&screen_of(&one_died(), 120, 36), &["$ dynamo-ctl node show node-3"]);
 }
 
 #[test]
@@ -451,9 +460,9 @@ fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
     app.update(Event::Response(
         dynamo_top::input::recording::read(shared::wire::Protocol::NEWEST, &line).unwrap(),
     ));
-    let screen = screen_of(&app, 80, 24);
-    assert!(screen.contains("rebuild on node-1: 12 partitions left, 900 records/s, ETA 1m1s"), "{screen}");
-    assert!(screen.contains("maximum background share of 40%"), "{screen}");
+    let rebuild =
+        ["rebuild on node-1: 12 partitions left, 900 records/s, ETA 1m1s", "maximum background share of 40%"];
+    assert_shows(&screen_of(&app, 120, 36), &rebuild);
     app.update(Event::Response(Response::new(response.at_ms, response.from, Err("no answer".into()))));
-    assert!(!screen_of(&app, 80, 24).contains("rebuild on"));
+    assert!(!screen_of(&app, 120, 36).contains("rebuild on"));
 }

@@ -28,7 +28,7 @@ fn screen(last_late_ms: u64) -> String {
 #[test]
 fn an_outlier_is_named_at_80x24_until_it_recovers() {
     let (slow, recovered) = (screen(1_000), screen(8_000));
-    for text in ["node-3 is slow: it responds in up to 600ms, its peers in 2ms", "node-3 slow"] {
+    for text in ["node-3 is slow: it responds in up to 600ms", "node-3 slow"] {
         assert!(slow.contains(text), "{slow}");
         assert!(!recovered.contains(text), "{recovered}");
     }

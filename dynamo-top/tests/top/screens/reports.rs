@@ -143,7 +143,7 @@ fn each_pane_fits_80x24() {
 #[test]
 fn rejected_requests_are_failures_and_a_finding() {
     let mut app = busy();
-    assert!(press(&mut app, "").contains("20 fail/s"));
+    assert!(press(&mut app, "").contains("20 errors/s"));
     let now = model(&app);
     assert_eq!(now.nodes.rows[0].failures_per_s, Some(20.0));
     assert!(now.findings.iter().any(|finding| finding.text.contains("cron")), "{:?}", now.findings);
@@ -153,7 +153,7 @@ fn rejected_requests_are_failures_and_a_finding() {
 fn rewinding_shows_the_reports_of_that_time() {
     let mut app = busy();
     let past = press(&mut app, "C<");
-    assert!(past.contains("token:shop") && !past.contains("cron") && !past.contains("fail/s"), "{past}");
+    assert!(past.contains("token:shop") && !past.contains("cron") && !past.contains("20 errors/s"), "{past}");
     assert_eq!(model(&app).buckets.unwrap().rows[0].keys, 10);
     press(&mut app, "3\n");
     assert_eq!(model(&app).node_detail.unwrap()[0].uptime_ms, Some(10_000));
@@ -170,7 +170,7 @@ fn enter_on_the_heat_map_opens_that_moment_and_keys_stay_text() {
     assert_eq!(sheet.csv(0).matches(char::is_control).collect::<String>(), "\n");
     assert_eq!(sheet.table().matches(char::is_control).collect::<String>(), "\n\n");
     assert!(press(&mut app, "..").contains("the previous one was at 10:00:09"));
-    assert!(press(&mut app, "\x1b").contains("WRITE LATENCY"));
+    assert!(press(&mut app, "\x1b").contains("Write latency"));
     assert_eq!(app.ui.pane, Pane::Latency);
 }
 
@@ -188,9 +188,9 @@ fn only_enter_on_a_bucket_scans_it() {
     {
         let response = Response::new(START_MS + 20_100, address(1), Ok(Vec::new()));
         replay(&mut app, &Response { scan: Some(Scan { scope, keys }), ..response });
-        assert!(press(&mut app, "").contains(shown), "{shown}");
+        super::assert_shows(&press(&mut app, ""), &[shown]);
     }
-    assert!(press(&mut app, "\x1b").contains("BUCKETS"));
+    assert!(press(&mut app, "\x1b").contains("Buckets"));
     assert_eq!(app.poll_targets().lookup, None);
 }
 
@@ -201,7 +201,7 @@ fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
     report.clients[0].connections = 900;
     replay(&mut app, &Response::new(START_MS + 20_100, address(1), Ok(vec![Report::Clients(report)])));
     let screen = press(&mut app, "Csss");
-    assert!(screen.contains("▶ token:app-1 ") && screen.contains("9872 more not shown"), "{screen}");
+    assert!(screen.contains("▶token:app-1 ") && screen.contains("9872 more not shown"), "{screen}");
 }
 
 #[test]
@@ -216,8 +216,8 @@ fn a_client_with_few_but_costly_requests_ranks_first_by_work() {
     replay(&mut app, &Response::new(START_MS + 20_100, address(1), Ok(vec![Report::Clients(report)])));
     press(&mut app, "C");
     let screen = (0..12).map(|_| press(&mut app, "s")).find(|screen| screen.contains("▼WORK%")).unwrap();
-    let first = screen.lines().find(|line| line.starts_with('▶')).unwrap();
-    assert!(first.contains("token:app-1 ") && first.ends_with("75.0"), "{screen}");
+    let first = screen.lines().find(|line| line.contains('▶')).unwrap();
+    assert!(first.contains("token:app-1 ") && first.contains(" 75.0 "), "{screen}");
 }
 
 #[test]
@@ -234,9 +234,9 @@ fn old_and_silent_nodes_have_no_reports() {
 fn conditional_writes_appear_only_while_there_are_any() {
     let mut app = busy();
     let screen = press(&mut app, "4");
-    assert!(screen.contains("CONDITIONAL WRITES 40/s  p50 6.0 ms  p99 40 ms"), "{screen}");
+    assert!(screen.contains("Conditional writes 40/s  p50 6.0 ms  p99 40 ms"), "{screen}");
     assert!(screen.contains("50.0% queued  0.10 retries/request  25.0% condition not met"), "{screen}");
-    assert!(!press(&mut app, "<").contains("CONDITIONAL"));
+    assert!(!press(&mut app, "<").contains("Conditional"));
 }
 
 #[test]

@@ -68,7 +68,7 @@ fn rewinding_shows_outages_when_ownership_is_unknown() {
     let past = model(&app);
     assert_eq!(past.nodes.rows[2].state, "D?");
     assert!(!past.ring.is_known && past.ring.ranges.iter().all(|range| range.mark.is_none()));
-    assert!(screen_of(&app, 120, 30).contains("current replicas"));
+    assert!(screen_of(&app, 120, 30).contains("current owners"));
     act(&mut app, &[Action::Live]);
     assert!(model(&app).ring.is_known);
 }

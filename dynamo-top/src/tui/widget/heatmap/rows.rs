@@ -11,17 +11,19 @@ pub struct Bucket {
 /// Latencies are clamped to this, because the logarithm of zero is undefined.
 const LATENCY_MIN_US: f64 = 1.0;
 
-/// Candidate row heights, in powers of two. The smallest that covers the range is used.
-const STEPS: [f64; 13] =
-    [0.125, 1.0 / 6.0, 0.25, 1.0 / 3.0, 0.5, 2.0 / 3.0, 1.0, 2.0, 3.0, 4.0, 6.0, 8.0, 16.0];
+/// Candidate row heights, in decades. The smallest that covers the range is used.
+const STEPS: [f64; 9] = [1.0 / 24.0, 1.0 / 12.0, 1.0 / 9.0, 1.0 / 6.0, 0.25, 1.0 / 3.0, 0.5, 1.0, 2.0];
+
+/// The leading digits of round bounds.
+const ROUND: [f64; 4] = [1.0, 2.0, 3.0, 5.0];
 
 /// Logarithmically spaced latency rows.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Rows {
     count: u16,
-    /// Binary logarithm of the lowest bound in microseconds.
+    /// Decimal logarithm of the lowest bound in microseconds.
     low: f64,
-    /// Binary logarithm of the factor between two rows.
+    /// Decimal logarithm of the factor between two rows.
     step: f64,
 }
 
@@ -49,7 +51,15 @@ impl Rows {
     /// The bounds in microseconds of a row, counted from the bottom.
     pub fn bounds(&self, row: u16) -> (f64, f64) {
         let low = self.low + f64::from(row) * self.step;
-        (low.exp2(), (low + self.step).exp2())
+        (10_f64.powf(low), 10_f64.powf(low + self.step))
+    }
+
+    /// The round latency at which a row begins, to within a tenth, if there is one.
+    pub fn round_bound(&self, row: u16) -> Option<f64> {
+        let low = self.low + f64::from(row) * self.step;
+        let decade = (low + 1e-6).floor();
+        let is_near = |digit: &f64| (decade + digit.log10() - low).abs() < (self.step / 2.0).min(0.04);
+        ROUND.into_iter().find(is_near).map(|digit| digit * 10_f64.powf(decade))
     }
 
     /// The row that contains a latency, if it is in range.
@@ -91,7 +101,7 @@ impl Rows {
 }
 
 fn log(duration_us: f64) -> f64 {
-    if duration_us.is_finite() { duration_us.max(LATENCY_MIN_US).log2() } else { LATENCY_MIN_US.log2() }
+    if duration_us.is_finite() { duration_us.max(LATENCY_MIN_US).log10() } else { LATENCY_MIN_US.log10() }
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a row's number, at most 65535")]
@@ -108,19 +118,19 @@ mod tests {
     }
 
     #[test]
-    fn rows_align_to_powers_of_two() {
+    fn rows_begin_at_round_latencies() {
         let rows = Rows::over(Some((1_100.0, 14_000.0)), 4);
-        let lows: Vec<f64> = (0..4).map(|row| rows.bounds(row).0).collect();
-        assert_eq!(lows, [1024.0, 2048.0, 4096.0, 8192.0]);
-        assert_eq!((rows.row_of(5_000.0), rows.row_of(500.0), rows.row_of(20_000.0)), (Some(2), None, None));
+        let lows: Vec<_> = (0..4).map(|row| rows.round_bound(row).map(f64::round)).collect();
+        assert_eq!(lows, [1_000.0, 2_000.0, 5_000.0, 10_000.0].map(Some));
+        assert_eq!((rows.row_of(5_000.0), rows.row_of(500.0), rows.row_of(30_000.0)), (Some(2), None, None));
     }
 
     #[test]
     fn splits_buckets_across_rows() {
-        let rows = Rows::over(Some((1024.0, 4096.0)), 2);
-        assert_eq!(rows.spread(&[bucket(1024.0, 4096.0, 10.0)]), [5.0, 5.0]);
-        assert_eq!(rows.spread(&[bucket(1024.0, 2048.0, 3.0), bucket(2048.0, 4096.0, 4.0)]), [3.0, 4.0]);
-        assert_eq!(rows.spread(&[bucket(3000.0, 3000.0, 2.0)]), [0.0, 2.0]);
+        let rows = Rows::over(Some((1e3, 1e5)), 2);
+        assert_eq!(rows.spread(&[bucket(1e3, 1e5, 10.0)]), [5.0, 5.0]);
+        assert_eq!(rows.spread(&[bucket(1e3, 1e4, 3.0), bucket(1e4, 1e5, 4.0)]), [3.0, 4.0]);
+        assert_eq!(rows.spread(&[bucket(3e4, 3e4, 2.0)]), [0.0, 2.0]);
     }
 
     #[test]

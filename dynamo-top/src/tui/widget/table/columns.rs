@@ -37,17 +37,20 @@ impl Column {
 pub(super) struct ColumnLayout {
     /// The index of its definition.
     pub column: usize,
+    /// The space before it.
+    pub gap: u16,
+    /// Where that space begins.
     pub x: u16,
     pub width: u16,
 }
 
-/// Lays out the columns that fit in `width`, separated by one space.
+/// Lays out the columns that fit in `width`. One space precedes each, or two if there is room.
 pub(super) fn lay_out(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
     let mut kept: Vec<usize> =
         (0..).zip(columns).filter(|(_, column)| column.width_max > 0).map(|(at, _)| at).collect();
     let min_width = |kept: &[usize]| -> usize {
         let widths = kept.iter().filter_map(|index| columns.get(*index));
-        widths.map(|column| usize::from(column.width_min) + 1).sum::<usize>().saturating_sub(1)
+        widths.map(|column| usize::from(column.width_min) + 1).sum::<usize>()
     };
     while min_width(&kept) > usize::from(width) && kept.len() > 1 {
         let drop_order = |index: &usize| columns.get(*index).map(|column| column.drop_order);
@@ -65,6 +68,10 @@ pub(super) fn lay_out(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
 
 fn placed(columns: &[Column], kept: &[usize], spare: usize, width: u16) -> Vec<ColumnLayout> {
     let mut spare = u16::try_from(spare).unwrap_or(u16::MAX);
+    // Wide gaps come with a margin on the right.
+    let gaps = u16::try_from(kept.len()).unwrap_or(u16::MAX);
+    let is_spaced = spare >= gaps;
+    spare -= if is_spaced { gaps } else { 0 };
     let mut x = 0u16;
     let mut placement = Vec::new();
     for (position, index) in kept.iter().enumerate() {
@@ -74,9 +81,10 @@ fn placed(columns: &[Column], kept: &[usize], spare: usize, width: u16) -> Vec<C
         let share = spare.checked_div(u16::try_from(growing).unwrap_or(u16::MAX)).unwrap_or(0);
         let more = share.min(column.width_max.saturating_sub(column.width_min));
         spare -= more;
-        let columns_wide = (column.width_min + more).min(width.saturating_sub(x));
-        placement.push(ColumnLayout { column: *index, x, width: columns_wide });
-        x = x.saturating_add(columns_wide).saturating_add(1);
+        let gap = if is_spaced && position > 0 { 2 } else { 1 };
+        let columns_wide = (column.width_min + more).min(width.saturating_sub(x).saturating_sub(gap));
+        placement.push(ColumnLayout { column: *index, gap, x, width: columns_wide });
+        x = x.saturating_add(gap).saturating_add(columns_wide);
     }
     placement
 }
@@ -98,11 +106,11 @@ mod tests {
 
     #[test]
     fn drops_low_priority_columns_first() {
-        assert_eq!(shown(17), [(0, 4), (1, 3), (2, 3), (3, 4)]);
-        assert_eq!(shown(16), [(0, 5), (1, 3), (3, 6)]);
-        assert_eq!(shown(12), [(0, 8), (1, 3)]);
-        assert_eq!(shown(5), [(0, 5)]);
-        assert_eq!(shown(2), [(0, 2)]);
+        assert_eq!(shown(18), [(0, 4), (1, 3), (2, 3), (3, 4)]);
+        assert_eq!(shown(16), [(0, 5), (1, 3), (3, 5)]);
+        assert_eq!(shown(13), [(0, 6), (1, 3)]);
+        assert_eq!(shown(5), [(0, 4)]);
+        assert_eq!(shown(3), [(0, 2)]);
         assert_eq!(shown(0), [(0, 0)]);
     }
 

@@ -1,0 +1,75 @@
+//! Draws the overview's chart of the p50 and p99 of reads or writes, under their verdict.
+
+use dynamo_client::verdict::Standing;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+use ratatui::widgets::Widget;
+use shared::wire::service::TARGET_US;
+
+use super::{compared, verdict};
+use crate::model::axis::WINDOW_COLUMNS;
+use crate::model::latency::{Latency, share};
+use crate::stats::op_kind::OpKind;
+use crate::text;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::lines::{Lines, Series};
+use crate::tui::widget::paint::{fit, number, put, width};
+use crate::view::canvas::{Canvas, Frame, split};
+
+/// From this width, the title names the quorum.
+const WIDTH_WITH_QUORUM: u16 = 56;
+
+pub fn draw(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
+    let latency = canvas.model.latency(kind);
+    let name = match canvas.model.head.quorum {
+        Some([n, r, w]) if area.width >= WIDTH_WITH_QUORUM => {
+            format!("{} quorum: {} of {n}", kind.pick("Read", "Write"), kind.pick(r, w))
+        }
+        _ => kind.pick("Reads", "Writes").to_owned(),
+    };
+    let note = verdict(canvas, kind, area.width.saturating_sub(width(&name) + 6));
+    let style = note.style;
+    // A doubt can push the share out of the title.
+    let share = latency.verdict.qualified_share().filter(|share| !note.content.contains(share));
+    let footnote = Span::styled(share.unwrap_or_default(), style);
+    let inner = canvas.frame(area, Pane::Latency, Frame { name: &name, note, footnote, ..Frame::default() });
+    let (plot, figures) = split(inner, inner.height.saturating_sub(1));
+    let tail_role = if latency.verdict.standing() <= Standing::Met { Role::Good } else { Role::Warn };
+    let first = latency.columns.len().saturating_sub(WINDOW_COLUMNS);
+    let quantiles = |permille| -> Vec<Option<f64>> {
+        let columns = latency.columns.iter().skip(first);
+        columns.map(|digest| digest.as_ref()?.quantile_us(permille).map(number)).collect()
+    };
+    let series = [
+        Series { values: &quantiles(500), role: Role::Accent, letter: '.' },
+        Series { values: &quantiles(990), role: tail_role, letter: '*' },
+    ];
+    let failures = latency.failures.get(first..).unwrap_or_default();
+    (&Lines { series: &series, failures, target_us: number(TARGET_US), skin: canvas.skin })
+        .render(plot, canvas.buf);
+    draw_figures(canvas, figures, latency, tail_role);
+}
+
+/// The percentiles in the colours of their lines, and then the failures or the period.
+fn draw_figures(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency, tail_role: Role) {
+    let skin = canvas.skin;
+    let spans = vec![
+        skin.span(" p50 ", Role::Accent),
+        skin.span(compared(latency.p50_us, latency.baseline_p50_us), Role::Text),
+        skin.span("  p99 ", tail_role),
+        skin.span(compared(latency.p99_us, latency.baseline_p99_us), Role::Text),
+    ];
+    let used = fit(spans.iter().map(Span::width).sum());
+    canvas.spans(area, spans);
+    let outcomes = latency.verdict.outcomes;
+    let failed = share(outcomes.failed, outcomes.count());
+    let (last, role) = match outcomes.failed {
+        0 => (format!("last {}", text::period(canvas.model.axis.step_ms * WINDOW_COLUMNS as u64)), Role::Dim),
+        count if failed < 0.001 => (format!("{count} failed"), Role::Bad),
+        _ => (format!("{}% failed", text::amount(Some(failed * 100.0))), Role::Bad),
+    };
+    if let Some(x) = area.width.checked_sub(width(&last) + 1).filter(|x| *x > used) {
+        put(canvas.buf, area, (x, 0), &last, skin.style(role));
+    }
+}
