@@ -95,6 +95,9 @@ fn data(lab: &Lab, registry: &mut ShapeRegistry) {
     registry.record(lab, "conflict diff", 0, &["conflict", "diff", "shared", "1", "2"]);
     let watched = lab.shell_in(lab.path(), "dynamo-ctl conflict watch --existing | head -n1", &[]);
     registry.record_lines("conflict watch", &watched.expect_code(0));
+    fs::write(lab.path().join("conflicts"), "shared\n").unwrap();
+    let bulk = ["conflict", "resolve", "--from", "conflicts", "--newest", "--dry-run"];
+    registry.record(lab, "conflict resolve --from", 0, &bulk);
     registry.record(lab, "conflict resolve", 0, &["conflict", "resolve", "shared", "--newest"]);
     registry.record(lab, "bucket set", 0, &["bucket", "set", "carts", "--create", "--r", "1", "--w", "1"]);
     registry.record(lab, "bucket largest", 0, &["bucket", "largest"]);
