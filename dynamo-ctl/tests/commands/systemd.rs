@@ -102,6 +102,14 @@ fn systemd_restarts_a_node_after_transient_boot_failures() {
     before.wait().unwrap();
 }
 
+/// systemd never retries a unit whose requirement has failed. See "Implicit Dependencies" in systemd.exec(5).
+#[test]
+fn the_unit_does_not_require_its_data_disk() {
+    for setting in ["Requires", "BindsTo", "RequiresMountsFor", "StateDirectory", "WorkingDirectory"] {
+        assert_eq!(Unit::PACKAGED.value(setting), None, "{setting}");
+    }
+}
+
 #[test]
 fn node_notifies_systemd_and_logs_json() {
     let lab = Lab::new();
