@@ -157,7 +157,7 @@ impl Subcommand for ConflictResolve {
         "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
         "dynamo-ctl conflict resolve cart:42 --union --by sku --prefer newest",
-        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.value).json|group_by(.))|add|group_by(.[0])|map(max[])'\"",
+        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.value).json|group_by(.)[])|group_by(.[0])|map(max[])'\"",
         "dynamo-ctl conflict resolve cart:42 --edit",
         "dynamo-ctl conflict list -A --prefix cart: -o jsonl > keys.jsonl",
         "dynamo-ctl conflict resolve --from keys.jsonl --union --save undo.jsonl --yes",
