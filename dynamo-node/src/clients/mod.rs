@@ -23,7 +23,7 @@ mod metrics;
 mod operation;
 mod report;
 mod service;
-mod slow_log;
+pub(crate) mod slow_log;
 #[cfg(test)]
 mod tests;
 mod tokens;

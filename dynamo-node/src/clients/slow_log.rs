@@ -20,6 +20,8 @@ const PER_SECOND_MAX: usize = 128;
 const SLOWEST_MAX: usize = 3;
 const SECONDS_MAX: usize = 900;
 
+pub(crate) const ENTRIES_MAX: usize = LATEST_MAX + SLOWEST_MAX * SECONDS_MAX;
+
 #[derive(Debug)]
 pub(crate) struct SlowLog {
     threshold_us: AtomicU64,

@@ -6,14 +6,12 @@ use super::codec::{Error, Outcome, Reply, keyword};
 use super::database::database_count;
 use super::keyspace::matches;
 use super::table::Command;
+use crate::clients::slow_log;
 use crate::gateway::access::Access;
 use crate::gateway::backend::{Backend, now_ms};
 
 /// The version reported to clients, which use it to choose their handshake.
 pub(super) const REDIS_VERSION: &str = "7.2.0";
-
-/// The latest 1,024 slow requests, and the three slowest of each of 900 seconds.
-const SLOW_LOG_ENTRIES_MAX: &str = "3724";
 
 pub(super) fn ping(args: &[Bytes]) -> Outcome {
     match args {
@@ -42,6 +40,7 @@ pub(super) fn config(backend: &Backend, args: &[Bytes]) -> Outcome {
     let (connections, slow_us) =
         (clients.connections_max().to_string(), clients.slow_log.threshold_us().to_string());
     let (databases, timeout) = (database_count(config).to_string(), (config.idle_ms / 1000).to_string());
+    let slow_entries = slow_log::ENTRIES_MAX.to_string();
     let settings = [
         ("save", ""),
         ("appendonly", "yes"),
@@ -51,7 +50,7 @@ pub(super) fn config(backend: &Backend, args: &[Bytes]) -> Outcome {
         ("timeout", &timeout),
         ("maxclients", &connections),
         ("slowlog-log-slower-than", &slow_us),
-        ("slowlog-max-len", SLOW_LOG_ENTRIES_MAX),
+        ("slowlog-max-len", &slow_entries),
     ];
     let wanted = settings
         .into_iter()
