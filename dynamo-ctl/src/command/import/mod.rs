@@ -80,7 +80,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// deadlines to the buckets that the Redis port serves. It only reads the source. Keys that differ are overwritten,
 /// so repeat it until applications switch over. Once they have changed a bucket, it asks before its first write.
 /// Every key that cannot be copied or differs is named, and the exit status is then 3. --dry-run also reports
-/// unsupported commands that the source has served, and eviction. See dynamo-migration(7).
+/// unsupported commands that the source has served, eviction, and collections near a limit. See dynamo-migration(7).
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub(super) struct Import {
