@@ -86,20 +86,17 @@ impl Config {
         )
     }
 
-    /// A warning for the operator if the memory limit is tight.
+    /// A warning for the operator if the settings do not fit the memory limit.
     pub(crate) fn memory_warning(&self) -> Option<String> {
         let limit = self.resources.cgroup_bytes? / MIB;
         let gateway = self.gateway.addresses().next().map_or(0, |_| self.gateway.memory_bytes_max);
         let buffers = self.store.cache_bytes / MIB + 6 * (self.store.memtable_bytes / MIB) + gateway / MIB;
-        let advice = if buffers > limit * 3 / 4 {
-            "the node may be killed under load: raise the limit, or lower cache_bytes, memtable_bytes or memory_bytes_max"
-        } else if limit < DEFAULT_MEMORY_BUDGET / MIB {
-            "their defaults are reduced to fit"
-        } else {
+        if buffers <= limit * 3 / 4 {
             return None;
-        };
+        }
         Some(format!(
-            "the cgroup memory limit is {limit} MiB, and caches and buffers take up to {buffers} MiB; {advice}"
+            "the cgroup memory limit is {limit} MiB, and caches and buffers take up to {buffers} MiB; the node may be \
+             killed under load: raise the limit, or lower cache_bytes, memtable_bytes or memory_bytes_max"
         ))
     }
 }
@@ -121,7 +118,7 @@ mod tests {
     #[test]
     fn defaults_follow_the_machine_and_explicit_settings_stay() {
         let sizes = |config: Config| {
-            let is_at_risk = config.memory_warning().map(|warning| warning.contains("killed"));
+            let is_at_risk = config.memory_warning().is_some();
             (
                 config.store.lanes,
                 config.store.cache_bytes / MIB,
@@ -129,13 +126,21 @@ mod tests {
                 is_at_risk,
             )
         };
-        assert_eq!(sizes(fitted("", 32, 65_536, None)), (8, 12_928, 256, None));
-        assert_eq!(sizes(fitted("", 1, 1_024, None)), (2, 102, 51, None));
-        assert_eq!(sizes(fitted("", 2, 65_536, Some(640))), (2, 64, 32, Some(false)));
+        assert_eq!(sizes(fitted("", 32, 65_536, None)), (8, 12_928, 256, false));
+        assert_eq!(sizes(fitted("", 1, 1_024, None)), (2, 102, 51, false));
+        assert_eq!(sizes(fitted("", 2, 65_536, Some(640))), (2, 64, 32, false));
         assert_eq!(
             sizes(fitted("lanes = 3\ncache_bytes = '1GiB'", 32, 65_536, Some(640))),
-            (3, 1024, 32, Some(true))
+            (3, 1024, 32, true)
         );
+    }
+
+    #[test]
+    fn defaults_raise_no_warning_in_a_small_container() {
+        for limit_mib in [160, 512, 1_024, 1_279] {
+            assert_eq!(fitted("", 2, 65_536, Some(limit_mib)).memory_warning(), None);
+        }
+        assert!(fitted("", 2, 65_536, Some(64)).memory_warning().is_some());
     }
 
     #[test]
