@@ -38,7 +38,7 @@ pub(crate) fn problems(config: &Config) -> Vec<HostProblem> {
 fn storage(kind: &str) -> Option<HostProblem> {
     let (risk, is_harmful) = match kind {
         "tmpfs" | "ramfs" => ("a reboot deletes it", true),
-        "overlay" => ("it is deleted with the container", true),
+        "overlay" | "fuse.fuse-overlayfs" => ("it is deleted with the container", true),
         "nfs" | "nfs4" | "cifs" | "smb3" | "9p" => {
             ("every write waits for a file server, which replicas may share", false)
         }
