@@ -72,13 +72,17 @@ pub(super) async fn probe(
     check_reply(target.port, &reply).map_err(|error| (ProbeStep::Reply, error))?;
     trust
         .verify(&target.expected, &target.host, &chain)
-        .map_err(|error| (ProbeStep::Certificate, describe(&error, &chain)))
+        .map_err(|error| (ProbeStep::Certificate, describe(&error, &target.host, &chain)))
 }
 
 /// An unknown issuer may be a private CA. But a lone certificate that says where to download its issuer is from an intermediate.
-fn describe(error: &rustls::Error, chain: &[rustls::pki_types::CertificateDer<'_>]) -> String {
+fn describe(error: &rustls::Error, host: &str, chain: &[rustls::pki_types::CertificateDer<'_>]) -> String {
     /// The object identifier `id-ad-caIssuers`, in DER.
     const CA_ISSUERS: [u8; 10] = [6, 8, 0x2b, 6, 1, 5, 5, 7, 0x30, 2];
+    if let Some(hosts) = tls::listed_hosts(error) {
+        let hosts = if hosts.is_empty() { "no host".to_owned() } else { hosts.join(", ") };
+        return format!("the certificate is not valid for name {host}: it lists {hosts}");
+    }
     match (error, chain) {
         (rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer), [leaf])
             if leaf.windows(CA_ISSUERS.len()).any(|bytes| bytes == CA_ISSUERS) =>

@@ -2,6 +2,7 @@
 //! client's error. That is safe only because a probe sends no secret.
 
 use std::io;
+use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use dynamo_transport::{Identity, files};
@@ -11,7 +12,7 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, ring, verify_tls12_signature, ve
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use shared::id::ClusterId;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -74,7 +75,13 @@ impl Trust {
             UnixTime::now(),
             algorithms().all,
         )?;
-        verify_server_name(&leaf, &ServerName::try_from(host).map_err(|_| Error::UnsupportedNameType)?)
+        let name = ServerName::try_from(host).map_err(|_| Error::UnsupportedNameType)?;
+        let Err(error) = verify_server_name(&leaf, &name) else { return Ok(()) };
+        // Clients know such a node by a name that its certificate lists, and its identity has been checked.
+        if expected.node.is_some() && is_address(host) && lists_only_names(&error) {
+            return Ok(());
+        }
+        Err(error)
     }
 
     fn all(&self) -> &RootCertStore {
@@ -84,6 +91,30 @@ impl Trust {
             all
         })
     }
+}
+
+/// The hosts that a certificate is valid for, if the error is that it lacks another.
+pub(super) fn listed_hosts(error: &Error) -> Option<Vec<&str>> {
+    /// Every node's certificate has this name, for its peers.
+    const PEER_NAME: &str = "dynamo";
+    let Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) = error else {
+        return None;
+    };
+    // rustls gives the names only in their debug form.
+    let hosts = presented.iter().filter_map(|name| {
+        let host = name.strip_prefix("DnsName(").or_else(|| name.strip_prefix("IpAddress("))?;
+        Some(host.trim_matches(['"', ')']))
+    });
+    Some(hosts.filter(|host| *host != PEER_NAME).collect())
+}
+
+fn lists_only_names(error: &Error) -> bool {
+    let hosts = listed_hosts(error).unwrap_or_default();
+    !hosts.is_empty() && !hosts.into_iter().any(is_address)
+}
+
+fn is_address(host: &str) -> bool {
+    host.parse::<IpAddr>().is_ok()
 }
 
 pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {

@@ -102,7 +102,7 @@ fn wrong_certificate(fixture: &mut Fixture) {
     let found = fixture.find_as("warning", Check::Gateway, Some("node-2"), &[]);
     assert_eq!(found.what, "the HTTP port of node-2 has a TLS certificate that clients reject");
     assert!(!found.shows("limit transfers"), "that change is unrelated: {found:?}");
-    for text in ["other.example", "on node-2: node started"] {
+    for text in ["it lists other.example", "on node-2: node started"] {
         assert!(found.shows(text), "{text}: {found:?}");
     }
     issue_gateway_certificate(fixture, &fixture.cluster.addresses()[1].ip().to_string());
