@@ -20,6 +20,7 @@ use super::inspect::BackupRow;
 use super::source::{RETRY_INTERVAL, Source};
 use super::storage::Locking;
 use super::throttle::{Limits, Throttle};
+use super::volatile;
 use crate::command::place::unknown_bucket;
 use crate::poll::Poller;
 use crate::prelude::*;
@@ -90,6 +91,10 @@ impl Subcommand for BackupCreate {
         let newer = if map.version > members.view.version { Some(Members::find(app).await?) } else { None };
         let settings = newer.as_ref().unwrap_or(&members).buckets().await?;
         let dir = Arc::new(BackupDir::open_to_write(&self.folder, &self.locking)?);
+        // A cluster on loopback is for development.
+        if members.view.nodes.iter().any(|node| !node.address.ip().is_loopback()) {
+            volatile::warn(&mut app.output, &self.folder);
+        }
         if self.no_resume {
             dir.discard_unfinished()?;
         }

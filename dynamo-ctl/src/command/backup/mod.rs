@@ -24,6 +24,7 @@ mod source;
 mod storage;
 pub(super) mod throttle;
 mod value_limit;
+mod volatile;
 
 use crate::subcommand::{Entry, group, subcommand};
 
