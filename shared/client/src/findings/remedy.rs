@@ -55,8 +55,16 @@ impl Step {
     }
 }
 
+/// Whether the node is the first process of a container, and so starts only with it.
+pub(super) fn is_container(machine: &Machine) -> bool {
+    machine.pid == 1
+}
+
 /// The shell command that starts a node.
 pub(super) fn start(machine: &Machine) -> Option<String> {
+    if is_container(machine) {
+        return None;
+    }
     let words: Vec<String> = machine
         .start
         .iter()

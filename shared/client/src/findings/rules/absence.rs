@@ -112,6 +112,9 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
         _ if !has_majority => {
             "restart it, and check its log and network; too few voters are left for `node replace`, so if it is permanently lost, see `plan commit --without-majority` in dynamo-troubleshooting(7)"
         }
+        _ if known.machine.as_ref().is_some_and(remedy::is_container) => {
+            "start its container, and check its log and network if that does not help; if its volume is lost, use `node replace`"
+        }
         Some(_) => "restart it, and check its log if that fails; if its disk is lost, use `node replace`",
         None => {
             "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`; if it stays down while running, check that firewalls and routes pass its UDP port"
