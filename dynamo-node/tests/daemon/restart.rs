@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
+use rustix::process::Signal;
 use shared::quorum::Quorum;
 use shared::wire::rpc::{Response, Verb};
 
@@ -125,8 +125,12 @@ async fn sigterm_stops_a_node_with_a_hung_disk() {
     assert_eq!(node.code().await, Some(0));
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread")]
 async fn file_descriptor_exhaustion_is_not_reported_as_corruption() {
+    // Only Linux can change the limits of another process.
+    use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+
     let fixture = Fixture::new();
     fixture.configure_store(1, "memtable_bytes = 65536\n");
     let mut node = fixture.spawn(1);
