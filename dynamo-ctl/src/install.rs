@@ -3,12 +3,14 @@
 //! Only files with this program's marker are overwritten or removed. Shell configuration is never edited.
 
 use std::collections::BTreeSet;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
 use dynamo_handouts::page::MANUAL;
 use dynamo_handouts::script;
+use dynamo_transport::files::{Writers, replace};
 use etcetera::BaseStrategy;
 use serde::Serialize;
 
@@ -125,7 +127,9 @@ impl Install {
         for file in files.iter().filter(|_| !self.dry_run) {
             let dir = file.path.parent().unwrap_or(Path::new("."));
             fs::create_dir_all(dir).map_err(|error| file_error("create", dir, &error))?;
-            fs::write(&file.path, &file.contents).map_err(|error| file_error("write", &file.path, &error))?;
+            // A file that a crash has emptied would no longer be recognised as ours.
+            replace(&file.path, 0o666, Writers::One, |new| new.write_all(file.contents.as_bytes()))
+                .map_err(|error| file_error("write", &file.path, &error))?;
         }
         Ok(files.iter().map(|file| file.path.clone()).collect())
     }

@@ -233,6 +233,7 @@ pub(super) fn print_value(output: &mut Output, value: &[u8], is_raw: bool) -> Re
     Ok(Exit::Ok)
 }
 
+#[expect(clippy::disallowed_methods, reason = "like a redirection: the path may be a pipe or a link")]
 fn save_version(path: &Path, version: Version) -> Result<(), Problem> {
     if path == Path::new("-") {
         return Err(Problem::usage("cannot write the version to standard output")

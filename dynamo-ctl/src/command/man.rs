@@ -78,6 +78,7 @@ impl ManPages {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "output that the same command writes again")]
 fn write(app: &mut App, dir: &Path, pages: &[Page]) -> Result<Exit, Stop> {
     std::fs::create_dir_all(dir).map_err(|error| Problem::file("create", dir, &error))?;
     for page in pages {

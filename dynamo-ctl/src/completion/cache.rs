@@ -3,12 +3,12 @@
 //! I/O errors count as cache misses.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use dynamo_client::Profile;
+use dynamo_transport::files;
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
 use shared::id::Name;
@@ -76,14 +76,9 @@ impl Cache {
 
     fn write(&self, names: &Names) -> Option<()> {
         let path = self.path.as_ref()?;
-        let dir = path.parent()?;
-        DirBuilder::new().recursive(true).mode(0o700).create(dir).ok()?;
         let cached =
             CacheFile { addresses: self.addresses.clone(), query: self.query.clone(), names: names.clone() };
-        // Completions may run concurrently. Each writes its own temporary file, and the last rename wins.
-        let temp_path = dir.join(format!(".{}.new", std::process::id()));
-        fs::write(&temp_path, serde_json::to_vec(&cached).ok()?).ok()?;
-        fs::rename(&temp_path, path).ok()
+        files::write_cache(path, &serde_json::to_vec(&cached).ok()?).ok()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Checkpoint files. They are replaced atomically, so a crash leaves either the old or the new one.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, Write};
 use std::path::Path;
 
@@ -48,17 +48,7 @@ pub fn save<T: Serialize>(path: &Path, checkpoint: &T) -> Result<(), Problem> {
 fn replace<T: Serialize>(path: &Path, checkpoint: &T) -> io::Result<()> {
     let mut text = serde_json::to_vec_pretty(checkpoint)?;
     text.push(b'\n');
-    let mut temp_path = path.as_os_str().to_owned();
-    temp_path.push(format!(".{}.new", std::process::id()));
-    let temp_path = Path::new(&temp_path);
-    let written = File::create(temp_path)
-        .and_then(|mut file| file.write_all(&text).and_then(|()| file.sync_all()))
-        .and_then(|()| files::take_place(temp_path, path));
-    if written.is_err() {
-        // Report the original error. A leftover temporary file is harmless.
-        let _ = fs::remove_file(temp_path);
-    }
-    written
+    files::replace(path, 0o666, files::Writers::Several, |file| file.write_all(&text))
 }
 
 /// Fails with the first property in which a checkpoint differs from this run of `command`.
@@ -74,6 +64,8 @@ pub fn mismatch(error: String) -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::dump::ranges::Ranges;
 

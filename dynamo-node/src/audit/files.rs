@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use dynamo_transport::files::take_place;
 use shared::wire::audit::Chain;
 
 /// The rotation size. It holds tens of thousands of lines, which are quick to verify at startup.
@@ -112,8 +113,7 @@ impl Files {
     pub(super) fn rotate_active(&self) -> io::Result<String> {
         let number = self.numbers()?.last().map_or(1, |last| last + 1);
         let rotated = self.rotated(number);
-        fs::rename(self.active(), &rotated)?;
-        self.sync_dir()?;
+        take_place(&self.active(), &rotated)?;
         Ok(rotated.display().to_string())
     }
 

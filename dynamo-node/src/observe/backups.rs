@@ -1,11 +1,11 @@
 //! Remembers completed backups in `DATA_DIR/backups.json`, so that monitoring notices when they stop.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use dynamo_transport::files::{self, Writers};
 use shared::error::Failure;
 use shared::wire::node::BackupRecord;
 
@@ -100,11 +100,7 @@ pub(super) fn scope(is_partial: bool) -> &'static str {
 }
 
 fn save(path: &Path, records: &[BackupRecord]) -> io::Result<()> {
-    let new = path.with_extension("new");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-    file.write_all(&serde_json::to_vec(records)?)?;
-    file.sync_all()?;
-    fs::rename(new, path)
+    files::replace(path, 0o600, Writers::One, |file| file.write_all(&serde_json::to_vec(records)?))
 }
 
 #[cfg(test)]

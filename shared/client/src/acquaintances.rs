@@ -3,7 +3,6 @@
 //! Each cluster has one file in the XDG cache directory, which can be deleted at any time. Cached peers are
 //! authenticated like any others.
 
-use std::fs;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -101,15 +100,13 @@ impl Acquaintances {
 }
 
 fn write(path: &Path, text: &str) -> io::Result<()> {
-    fs::create_dir_all(path.parent().unwrap_or(path))?;
-    // Several tools may write at the same time; the last one wins.
-    let temp_path = path.with_extension(std::process::id().to_string());
-    fs::write(&temp_path, text)?;
-    fs::rename(&temp_path, path)
+    files::write_cache(path, text.as_bytes())
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

@@ -22,9 +22,8 @@ mod entry;
 mod viewpoint;
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::{Credentials, CredentialsError, Role, files};
@@ -382,27 +381,11 @@ fn place(text: &str, at: usize) -> String {
     format!("line {line}, column {column}")
 }
 
-/// Writes, syncs and renames a temporary file, so that a crash leaves either the old contents or the new.
 fn write_atomically(path: &Path, text: &str) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    let mut temp_path = path.as_os_str().to_owned();
-    temp_path.push(format!(".{}.new", std::process::id()));
-    let temp_path = PathBuf::from(temp_path);
-    let written = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(&temp_path)
-        .and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()))
-        .and_then(|()| fs::rename(&temp_path, path));
-    if written.is_err() {
-        // Report the original error. A leftover temporary file is harmless.
-        let _ = fs::remove_file(&temp_path);
+    if let Some(folder) = path.parent() {
+        files::create_directory(folder, 0o700)?;
     }
-    written?;
-    File::open(folder)?.sync_all()
+    files::replace(path, 0o600, files::Writers::Several, |file| file.write_all(text.as_bytes()))
 }
 
 #[cfg(test)]

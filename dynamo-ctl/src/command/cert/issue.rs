@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use clap::ValueEnum;
-use dynamo_transport::{Clock, Credentials, Issued, Subject};
+use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
 
 use crate::command::cert::authority::{authority, random, read_pem, refuse_to_replace, window};
 use crate::command::cert::node_ids::NodeIds;
@@ -102,7 +102,7 @@ impl Subcommand for CertIssue {
         let has_ca = check_existing_ca(&issued, &ca_path, &clock)?;
         issued.write(&certificate, &key)?;
         if !has_ca {
-            std::fs::write(&ca_path, authority.certificate_pem())
+            files::write(&ca_path, authority.certificate_pem(), 0o644)
                 .map_err(|error| Problem::file("write", &ca_path, &error))?;
         }
         // A random id must not displace that of an existing node.

@@ -75,7 +75,8 @@ impl NodeIds {
         }
         let mut file = OpenOptions::new().create(true).append(true).open(path)?;
         file.write_all(addition.as_bytes())?;
-        file.sync_all()
+        file.sync_all()?;
+        files::sync_directory(&path.with_file_name("."))
     }
 
     fn addition_to(&self, text: &str) -> String {

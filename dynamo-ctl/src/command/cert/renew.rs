@@ -1,7 +1,5 @@
 //! `cert renew`: issues a certificate again, with a new key and a new expiry.
 
-use std::fs;
-
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 
@@ -146,8 +144,7 @@ fn write(issued: &Issued, certificate: &Path, key: &Path) -> Result<(), Problem>
     for path in [certificate, key] {
         if path.exists() {
             let old = path.with_added_extension("old");
-            // `fs::copy` preserves the file mode.
-            fs::copy(path, &old).map_err(|error| Problem::file("write", &old, &error))?;
+            files::copy(path, &old).map_err(|error| Problem::file("write", &old, &error))?;
         }
     }
     Ok(issued.write(certificate, key)?)

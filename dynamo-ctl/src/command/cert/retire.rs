@@ -1,7 +1,5 @@
 //! `cert retire`: removes old CAs from `ca.pem`.
 
-use std::fs;
-
 use dynamo_transport::authority::{AuthorityInfo, describe};
 use dynamo_transport::{Authority, files};
 
@@ -69,8 +67,7 @@ impl Subcommand for CertRetire {
 
 /// Replaces the file atomically, keeping the previous one as `*.old`.
 fn write(certificate: &Path, pem: &str) -> Result<(), Problem> {
-    let (old, new) = (certificate.with_added_extension("old"), certificate.with_added_extension("new"));
-    fs::copy(certificate, &old).map_err(|error| Problem::file("write", &old, &error))?;
-    let written = fs::write(&new, pem).and_then(|()| files::take_place(&new, certificate));
-    written.map_err(|error| Problem::file("write", certificate, &error))
+    let old = certificate.with_added_extension("old");
+    files::copy(certificate, &old).map_err(|error| Problem::file("write", &old, &error))?;
+    files::write(certificate, pem, 0o644).map_err(|error| Problem::file("write", certificate, &error))
 }

@@ -8,13 +8,14 @@ pub(super) mod salvage;
 pub(super) mod unrecovered;
 pub(super) mod watermark;
 
-use std::fs::{self, DirBuilder, File, Metadata, OpenOptions, TryLockError};
+use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 
 use dynamo_core::durable::PersistentState;
+use dynamo_transport::files::{self, Writers};
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;
 
@@ -45,7 +46,7 @@ pub(crate) struct DataDir {
 impl DataDir {
     /// Locks a directory, creating it if needed, and checks that it belongs to this node.
     pub(crate) fn take(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, OpenError> {
-        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(OpenError::at(path))?;
+        files::create_directory(path, 0o700).map_err(OpenError::at(path))?;
         let owner = format!("cluster {cluster}\nnode {node}\n");
         let (protocol, watermark) = (AtomicU16::new(Protocol::FIRST.number()), SyncWatermark::default());
         let directory = Self { path: path.to_owned(), owner, protocol, watermark, _lock: lock(path)? };
@@ -109,7 +110,7 @@ impl DataDir {
     /// Creates the engine's directory with mode 0700.
     pub(crate) fn make_database(&self) -> Result<(), OpenError> {
         let path = self.database();
-        DirBuilder::new().recursive(true).mode(0o700).create(&path).map_err(OpenError::at(&path))
+        files::create_directory(&path, 0o700).map_err(OpenError::at(&path))
     }
 
     /// The last recorded incarnation.
@@ -248,21 +249,16 @@ impl DataDir {
     }
 
     fn write<T: AsRef<[u8]>>(&self, name: &str, text: impl FnOnce(&Metadata) -> T) -> io::Result<()> {
-        let fresh = self.path.join(format!("{name}.new"));
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
-        file.write_all(text(&file.metadata()?).as_ref())?;
-        file.sync_all()?;
-        fs::rename(&fresh, self.path.join(name))?;
-        File::open(&self.path)?.sync_all()
+        files::replace(&self.path.join(name), 0o600, Writers::One, |file| {
+            file.write_all(text(&file.metadata()?).as_ref())
+        })
     }
 
     fn remove(&self, name: &str) -> Result<(), OpenError> {
         let path = self.path.join(name);
         match fs::remove_file(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => {
-                removed.and_then(|()| File::open(&self.path)?.sync_all()).map_err(OpenError::at(&path))
-            }
+            removed => removed.and_then(|()| files::sync_directory(&self.path)).map_err(OpenError::at(&path)),
         }
     }
 }

@@ -1,9 +1,11 @@
 //! The `damaged` directory. Unreadable files are preserved there, because they may hold the last copy of some
 //! data.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+
+use dynamo_transport::files;
 
 pub(crate) struct Salvage(PathBuf);
 
@@ -15,8 +17,8 @@ impl Salvage {
     /// Moves a file or directory here and returns its new path.
     pub(crate) fn take(&self, path: &Path) -> io::Result<PathBuf> {
         let place = self.place(path)?;
-        fs::rename(path, &place)?;
-        self.sync(path)?;
+        files::take_place(path, &place)?;
+        path.parent().map_or(Ok(()), files::sync_directory)?;
         Ok(place)
     }
 
@@ -24,7 +26,7 @@ impl Salvage {
     pub(crate) fn keep(&self, path: &Path) -> io::Result<PathBuf> {
         let place = self.place(path)?;
         fs::hard_link(path, &place)?;
-        self.sync(path)?;
+        files::sync_directory(&self.0)?;
         Ok(place)
     }
 
@@ -36,7 +38,7 @@ impl Salvage {
             let entry = entry?;
             fs::hard_link(entry.path(), place.join(entry.file_name()))?;
         }
-        self.sync(folder)?;
+        files::sync_directory(&self.0)?;
         Ok(place)
     }
 
@@ -55,14 +57,9 @@ impl Salvage {
 
     /// An unused path for a file.
     fn place(&self, path: &Path) -> io::Result<PathBuf> {
-        fs::create_dir_all(&self.0)?;
+        files::create_directory(&self.0, 0o777)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let mut places = (1_u32..).map(|number| self.0.join(format!("{name}.{number}")));
         places.find(|place| !place.exists()).ok_or_else(|| io::Error::other("no unused file name"))
-    }
-
-    fn sync(&self, path: &Path) -> io::Result<()> {
-        File::open(&self.0)?.sync_all()?;
-        path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
     }
 }

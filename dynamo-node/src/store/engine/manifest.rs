@@ -9,6 +9,7 @@ use std::fs::{self, File};
 use std::io::{self, Cursor, Read, Write};
 use std::path::Path;
 
+use dynamo_transport::files::{self, Writers};
 use lsm_tree::{AbstractTree, AnyTree, Config, Guard, SeqNo, SequenceNumberCounter};
 use sfa::{Reader, Writer};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
@@ -170,10 +171,6 @@ pub(crate) fn current_pointer(dir: &Path, manifest: u64) -> io::Result<Vec<u8>> 
 }
 
 pub(crate) fn set_current(dir: &Path, manifest: u64) -> io::Result<()> {
-    let fresh = dir.join("current.new");
-    let mut file = File::create(&fresh)?;
-    file.write_all(&current_pointer(dir, manifest)?)?;
-    file.sync_all()?;
-    fs::rename(&fresh, dir.join("current"))?;
-    File::open(dir)?.sync_all()
+    let pointer = current_pointer(dir, manifest)?;
+    files::replace(&dir.join("current"), 0o666, Writers::One, |file| file.write_all(&pointer))
 }

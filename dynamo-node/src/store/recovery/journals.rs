@@ -11,6 +11,8 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use dynamo_transport::files::{self, Writers};
+
 use super::data_loss::{DataLoss, Extent};
 use crate::store::datadir::salvage::Salvage;
 use crate::store::engine::journal::{BatchId, Contents, Tail};
@@ -77,8 +79,7 @@ pub(crate) fn validate(
 /// Without a journal the engine restarts its sequence numbers at zero, and old rows would hide new writes.
 fn ensure_journal(database: &Path, salvage: &Salvage) -> io::Result<()> {
     if list(database, salvage)?.is_empty() {
-        File::create(database.join("0.jnl"))?.sync_all()?;
-        File::open(database)?.sync_all()?;
+        files::replace(&database.join("0.jnl"), 0o666, Writers::One, |_| Ok(()))?;
     }
     Ok(())
 }
@@ -146,11 +147,7 @@ fn rewrite(file: &File, bytes: &[u8]) -> io::Result<()> {
 
 /// Replaces a corrupt journal with its valid prefix, and preserves the original.
 fn replace(path: &Path, bytes: &[u8], salvage: &Salvage) -> io::Result<()> {
-    let fresh = path.with_extension("new");
-    let file = File::options().write(true).create(true).truncate(true).open(&fresh)?;
-    rewrite(&file, bytes)?;
     let place = salvage.keep(path)?;
-    fs::rename(&fresh, path)?;
     tracing::warn!(kept = %place.display(), "preserved the corrupt journal");
-    path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+    files::replace(path, 0o666, Writers::One, |file| rewrite(file, bytes))
 }

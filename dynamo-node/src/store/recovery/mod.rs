@@ -18,6 +18,7 @@ use std::path::Path;
 
 use byteview::ByteView;
 use dynamo_core::durable::{Recovery, next_boot};
+use dynamo_transport::files::{self, Writers};
 use shared::id::Boot;
 use shared::level::Durability;
 
@@ -165,9 +166,7 @@ fn complete(path: &Path, text: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|found| found == text) {
         return Ok(());
     }
-    let mut file = fs::File::create(path)?;
-    file.write_all(text)?;
-    file.sync_all()
+    files::replace(path, 0o666, Writers::One, |file| file.write_all(text))
 }
 
 /// Opens the database, replacing any keyspace that prevents it.

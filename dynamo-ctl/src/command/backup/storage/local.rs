@@ -1,12 +1,11 @@
 //! A backup directory on a local or mounted file system.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::sync::OnceLock;
 
-use dynamo_transport::files::sync_directory;
+use dynamo_transport::files::{create_directory, sync_directory};
 use tempfile::NamedTempFile;
 
 use super::{Staged, Storage, taken};
@@ -41,14 +40,13 @@ impl Storage for Directory {
         let dir = &self.path;
         let created = ["backups", "layers", "digests"]
             .iter()
-            .try_for_each(|subdir| DirBuilder::new().recursive(true).mode(0o700).create(dir.join(subdir)));
+            .try_for_each(|subdir| create_directory(&dir.join(subdir), 0o700));
         created.map_err(|error| Problem::file("write", dir, &error))?;
         if !locks {
             return Ok(());
         }
-        let file = self
-            .lock
-            .insert(File::create(dir.join("lock")).map_err(|error| Problem::file("write", dir, &error))?);
+        let opened = File::options().write(true).create(true).truncate(false).open(dir.join("lock"));
+        let file = self.lock.insert(opened.map_err(|error| Problem::file("write", dir, &error))?);
         file.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => taken(&dir.display().to_string()),
             TryLockError::Error(error) => Problem::file("lock", dir, &error).with_hint(
@@ -77,6 +75,7 @@ impl Storage for Directory {
         Ok(Staged { file, path: Some(path) })
     }
 
+    #[expect(clippy::disallowed_methods, reason = "`sync` makes the names of many files durable at once")]
     fn put(&self, name: &str, Staged { file, path }: Staged) -> io::Result<()> {
         // A backup is complete without its digests.
         if !name.starts_with("digests/") {
