@@ -54,7 +54,8 @@ use shared::wire::status::StoreStatus;
 
 pub use completion::{Complete, Completion};
 pub use config::StoreConfig;
-pub use datadir::{check, holder};
+pub use datadir::check;
+pub use datadir::lock::holder;
 pub use error::OpenError;
 pub use format::sizes::RangeSize;
 pub(crate) use usage::UsageReader;

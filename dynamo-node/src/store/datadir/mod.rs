@@ -3,14 +3,14 @@
 //! `shared/docs/internals/storage.md` lists the files.
 
 mod copy_detection;
+pub(super) mod lock;
 pub(super) mod reserve;
 pub(super) mod salvage;
 pub(super) mod unrecovered;
 pub(super) mod watermark;
 
-use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
-use std::io::{self, Read, Seek, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::{self, Metadata};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 
@@ -23,6 +23,7 @@ use super::compat::{format_of, is_other_format};
 use super::engine::EngineError;
 use super::error::OpenError;
 use super::format::encoding;
+use lock::Lock;
 use salvage::Salvage;
 use watermark::{SyncWatermark, Watermark};
 
@@ -49,7 +50,7 @@ impl DataDir {
         files::create_directory(path, 0o700).map_err(OpenError::at(path))?;
         let owner = format!("cluster {cluster}\nnode {node}\n");
         let (protocol, watermark) = (AtomicU16::new(Protocol::FIRST.number()), SyncWatermark::default());
-        let directory = Self { path: path.to_owned(), owner, protocol, watermark, _lock: lock(path)? };
+        let directory = Self { path: path.to_owned(), owner, protocol, watermark, _lock: Lock::take(path)? };
         let found = directory.read("FORMAT")?;
         let is_ours = |protocol: &Protocol| found.as_ref() == Some(&directory.identity(*protocol));
         if let Some(protocol) = Protocol::all().find(is_ours) {
@@ -279,13 +280,6 @@ pub fn check(path: &Path, cluster: ClusterId, node: NodeId) -> Result<(), OpenEr
     if is_clear && !text.ends_with(&owner) { check_owner(path, &text, cluster, node) } else { Ok(()) }
 }
 
-/// The process named in the lock file, if it is running.
-pub fn holder(path: &Path) -> Option<u32> {
-    let pid: u32 = fs::read_to_string(path.join("LOCK")).ok()?.trim().parse().ok()?;
-    let process = rustix::process::Pid::from_raw(pid.try_into().ok()?)?;
-    (rustix::process::test_kill_process(process) != Err(rustix::io::Errno::SRCH)).then_some(pid)
-}
-
 fn other_format(path: &Path, found: &str) -> OpenError {
     OpenError::OtherFormat {
         dir: path.to_owned(),
@@ -306,54 +300,4 @@ fn check_owner(path: &Path, text: &str, cluster: ClusterId, node: NodeId) -> Res
     };
     whose("cluster", cluster.to_string())?;
     whose("node", node.to_string())
-}
-
-#[derive(Debug)]
-struct Lock(File);
-
-impl Drop for Lock {
-    /// Closing is not enough: a child that was just forked shares the lock until it runs its program.
-    fn drop(&mut self) {
-        _ = self.0.unlock();
-    }
-}
-
-/// Locks the directory and writes this process into the lock file.
-fn lock(dir: &Path) -> Result<Lock, OpenError> {
-    let path = dir.join("LOCK");
-    let open = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&path);
-    let mut file = open.map_err(OpenError::at(&path))?;
-    match file.try_lock() {
-        Ok(()) => {}
-        Err(TryLockError::WouldBlock) => {
-            let mut pid = String::new();
-            let read = file.read_to_string(&mut pid);
-            let known = read.is_ok() && !pid.trim().is_empty();
-            let pid = if known { pid.trim().to_owned() } else { "unknown".to_owned() };
-            return Err(OpenError::InUse { dir: dir.to_owned(), pid });
-        }
-        Err(TryLockError::Error(source)) => return Err(OpenError::Io { path, source }),
-    }
-    let mut sign = || {
-        file.set_len(0)?;
-        file.rewind()?;
-        writeln!(file, "{}", std::process::id())
-    };
-    sign().map_err(OpenError::at(&path))?;
-    Ok(Lock(file))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_lock_is_released_despite_an_inherited_descriptor() {
-        let dir = tempfile::tempdir().unwrap();
-        let held = lock(dir.path()).unwrap();
-        let _inherited = held.0.try_clone().unwrap();
-        assert!(matches!(lock(dir.path()), Err(OpenError::InUse { .. })));
-        drop(held);
-        assert!(lock(dir.path()).is_ok());
-    }
 }

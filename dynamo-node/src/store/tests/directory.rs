@@ -48,6 +48,18 @@ fn a_directory_in_use_is_refused_and_the_process_named() {
 }
 
 #[test]
+fn a_stopped_node_is_not_running_even_if_its_process_id_is_in_use() {
+    let dir = fresh_dir();
+    assert_eq!(crate::store::holder(dir.path()), None);
+    let fixture = open(dir.path(), unlimited()).unwrap();
+    assert_eq!(crate::store::holder(dir.path()), Some(std::process::id()));
+    fixture.store.close();
+    // A node in a container is process 1, which always exists.
+    fs::write(dir.path().join("LOCK"), "1\n").unwrap();
+    assert_eq!(crate::store::holder(dir.path()), None);
+}
+
+#[test]
 fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
     let dir = fresh_dir();
     drop(open(dir.path(), unlimited()).unwrap());
