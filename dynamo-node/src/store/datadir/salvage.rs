@@ -30,31 +30,6 @@ impl Salvage {
         Ok(place)
     }
 
-    /// Hard-links every file of a directory into a new subdirectory, and returns that.
-    pub(crate) fn keep_all(&self, folder: &Path) -> io::Result<PathBuf> {
-        let place = self.place(folder)?;
-        fs::create_dir(&place)?;
-        for entry in fs::read_dir(folder)? {
-            let entry = entry?;
-            fs::hard_link(entry.path(), place.join(entry.file_name()))?;
-        }
-        files::sync_directory(&self.0)?;
-        Ok(place)
-    }
-
-    /// Removes the links whose originals still exist.
-    pub(crate) fn unlink_surviving(&self, kept: &Path, folder: &Path) -> io::Result<()> {
-        for entry in fs::read_dir(kept)? {
-            let entry = entry?;
-            if folder.join(entry.file_name()).try_exists()? {
-                fs::remove_file(entry.path())?;
-            }
-        }
-        _ = fs::remove_dir(kept);
-        _ = fs::remove_dir(&self.0);
-        Ok(())
-    }
-
     /// An unused path for a file.
     fn place(&self, path: &Path) -> io::Result<PathBuf> {
         files::create_directory(&self.0, 0o777)?;

@@ -1,8 +1,5 @@
 //! Reads and rewrites a keyspace's manifest: the `v<N>` files that list its tables, and the `current`
 //! pointer.
-//!
-//! One unreadable table keeps the whole keyspace from opening. The manifest has each table's file checksum,
-//! which identifies the tables to leave out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -14,6 +11,7 @@ use lsm_tree::{AbstractTree, AnyTree, Config, Guard, SeqNo, SequenceNumberCounte
 use sfa::{Reader, Writer};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
+use super::error::is_unreadable;
 use super::{EngineResult, catch_panic};
 use crate::store::format::layout::Space;
 
@@ -22,49 +20,39 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 /// The section that lists the tables.
 const TABLES: &[u8] = b"tables";
 
-/// A manifest without its corrupt tables.
+/// A manifest with only some of its tables.
 pub(crate) struct Pruned {
     /// The encoded file.
     pub(crate) manifest: Vec<u8>,
-    /// The ids of the tables left out.
-    pub(crate) damaged: Vec<u64>,
-    /// The number of remaining tables.
-    pub(crate) left: usize,
+    /// The id and file checksum of each remaining table.
+    pub(crate) tables: BTreeMap<u64, u128>,
 }
 
-/// Verifies every table of a manifest, and leaves out those that are corrupt or missing.
-pub(crate) fn prune(manifest: &Path, tables: &Path) -> io::Result<Pruned> {
-    let bytes = fs::read(manifest)?;
-    let reader = Reader::from_reader(&mut Cursor::new(&bytes)).map_err(io::Error::other)?;
+/// Leaves out the tables whose ids are not kept. Fails if the manifest is malformed.
+pub(crate) fn prune(manifest: &[u8], is_kept: impl Fn(u64) -> bool) -> io::Result<Pruned> {
+    let reader = Reader::from_reader(&mut Cursor::new(manifest)).map_err(io::Error::other)?;
     let mut writer = Writer::from_writer(Cursor::new(Vec::new()));
-    let (mut damaged, mut left) = (Vec::new(), 0);
+    let mut tables = BTreeMap::new();
     for section in reader.toc().iter() {
         let begin = usize::try_from(section.pos()).map_err(io::Error::other)?;
         let length = usize::try_from(section.len()).map_err(io::Error::other)?;
-        let content = bytes.get(begin..).and_then(|bytes| bytes.get(..length)).ok_or_else(cut_short)?;
+        let content = manifest.get(begin..).and_then(|bytes| bytes.get(..length)).ok_or_else(cut_short)?;
         writer.start(section.name())?;
         if section.name() == TABLES {
-            let is_intact =
-                |table: u64, checksum| match is_intact(&tables.join(table.to_string()), checksum, &mut || {})
-                {
-                    Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-                    found => found,
-                };
-            writer.write_all(&prune_section(content, is_intact, &mut damaged, &mut left)?)?;
+            writer.write_all(&prune_section(content, &is_kept, &mut tables)?)?;
         } else {
             writer.write_all(content)?;
         }
     }
     let manifest = writer.into_inner().map_err(io::Error::other)?.into_inner();
-    Ok(Pruned { manifest, damaged, left })
+    Ok(Pruned { manifest, tables })
 }
 
 /// The section nests levels, runs and tables, each list prefixed with its length.
 fn prune_section(
     mut rest: &[u8],
-    is_intact: impl Fn(u64, u128) -> io::Result<bool>,
-    damaged: &mut Vec<u64>,
-    left: &mut usize,
+    is_kept: impl Fn(u64) -> bool,
+    kept: &mut BTreeMap<u64, u128>,
 ) -> io::Result<Vec<u8>> {
     let [levels] = take(&mut rest)?;
     let mut pruned = vec![levels];
@@ -76,13 +64,11 @@ fn prune_section(
             for _ in 0..u32::from_le_bytes(take(&mut rest)?) {
                 let (number, kind): ([u8; 8], [u8; 1]) = (take(&mut rest)?, take(&mut rest)?);
                 let (checksum, offset): ([u8; 16], [u8; 8]) = (take(&mut rest)?, take(&mut rest)?);
-                if is_intact(u64::from_le_bytes(number), u128::from_le_bytes(checksum))? {
+                if is_kept(u64::from_le_bytes(number)) {
                     run.push([&number[..], &kind, &checksum, &offset].concat());
-                } else {
-                    damaged.push(u64::from_le_bytes(number));
+                    kept.insert(u64::from_le_bytes(number), u128::from_le_bytes(checksum));
                 }
             }
-            *left += run.len();
             // Runs must not be empty.
             if !run.is_empty() {
                 let count = u32::try_from(run.len()).map_err(io::Error::other)?;
@@ -91,6 +77,10 @@ fn prune_section(
         }
         pruned.push(u8::try_from(whole_runs.len()).map_err(io::Error::other)?);
         pruned.extend(whole_runs.concat());
+    }
+    // The engine would accept a zeroed count, and delete the tables behind it.
+    if !rest.is_empty() {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the manifest has a wrong count"));
     }
     Ok(pruned)
 }
@@ -136,6 +126,12 @@ pub(crate) fn check(dir: &Path) -> EngineResult<()> {
     open(dir).map(drop)
 }
 
+/// Opens a keyspace, and reads all its rows.
+pub(crate) fn read_all(dir: &Path) -> EngineResult<()> {
+    let tree = open(dir)?;
+    catch_panic(|| Ok(tree.iter(SeqNo::MAX, None).try_for_each(|row| row.key().map(drop))?))
+}
+
 /// Reads the keyspace ids from the meta keyspace. Returns `None` unless all are readable.
 pub(crate) fn read_keyspace_ids(dir: &Path) -> Option<BTreeMap<&'static str, u64>> {
     let mut numbers = BTreeMap::new();
@@ -165,12 +161,40 @@ pub(crate) fn number(path: &Path, prefix: &str) -> Option<u64> {
 }
 
 /// The contents of `current` for a manifest: its version, its checksum and the checksum type.
-pub(crate) fn current_pointer(dir: &Path, manifest: u64) -> io::Result<Vec<u8>> {
-    let checksum = xxh3_128(&fs::read(dir.join(format!("v{manifest}")))?);
-    Ok([&manifest.to_le_bytes()[..], &checksum.to_le_bytes(), &[0]].concat())
+fn pointer(version: u64, manifest: &[u8]) -> Vec<u8> {
+    [&version.to_le_bytes()[..], &xxh3_128(manifest).to_le_bytes(), &[0]].concat()
 }
 
-pub(crate) fn set_current(dir: &Path, manifest: u64) -> io::Result<()> {
-    let pointer = current_pointer(dir, manifest)?;
-    files::replace(&dir.join("current"), 0o666, Writers::One, |file| file.write_all(&pointer))
+pub(crate) fn read(dir: &Path, version: u64) -> io::Result<Vec<u8>> {
+    fs::read(dir.join(format!("v{version}")))
+}
+
+/// The version that `current` names, unless either file is missing or corrupt.
+pub(crate) fn current(dir: &Path) -> EngineResult<Option<u64>> {
+    let named = || {
+        let found = match fs::read(dir.join("current")) {
+            Err(error) if is_unreadable(&error) => return Ok(None),
+            found => found?,
+        };
+        let version = u64::from_le_bytes(take(&mut found.as_slice())?);
+        Ok((found == pointer(version, &read(dir, version)?)).then_some(version))
+    };
+    unless_damaged(named()).map(Option::flatten)
+}
+
+/// Returns `None` if files are missing or corrupt. Other failures, such as a lack of memory, say nothing about them.
+pub(crate) fn unless_damaged<T>(result: EngineResult<T>) -> EngineResult<Option<T>> {
+    match result {
+        Err(error) if error.is_os_failure() => Err(error),
+        result => Ok(result.ok()),
+    }
+}
+
+/// Adds a manifest and makes it current. The engine deletes all others when it opens the keyspace.
+pub(crate) fn install(dir: &Path, version: u64, manifest: &[u8]) -> io::Result<()> {
+    let write = |name: &str, bytes: &[u8]| {
+        files::replace(&dir.join(name), 0o666, Writers::One, |file| file.write_all(bytes))
+    };
+    write(&format!("v{version}"), manifest)?;
+    write("current", &pointer(version, manifest))
 }

@@ -32,17 +32,12 @@ pub(crate) fn validate(
     known: Option<BatchId>,
     losses: &mut DataLoss<'_>,
 ) -> Result<Option<u64>, OpenError> {
-    let (mut last, mut has_gap) = (None, false);
+    let mut last = None;
     let mut journals = list(database, salvage).map_err(OpenError::at(database))?.into_iter().peekable();
     if known.is_some() && journals.peek().is_none() {
         losses.add(Extent::End, "the journal is missing")?;
     }
-    while let Some((number, path)) = journals.next() {
-        if has_gap {
-            let place = salvage.take(&path).map_err(OpenError::at(&path))?;
-            tracing::warn!(journal = number, kept = %place.display(), "skipping a journal that follows a corrupt one");
-            continue;
-        }
+    while let Some((_, path)) = journals.next() {
         let file = File::options().read(true).write(true).open(&path).map_err(OpenError::at(&path))?;
         let bytes = written(&file).map_err(OpenError::at(&path))?;
         let contents = Contents::of(&bytes, known.unwrap_or_default(), last);
@@ -56,7 +51,7 @@ pub(crate) fn validate(
         // The engine syncs a journal before it begins the next: only the newest can have had a batch in
         // flight.
         let is_newest = journals.peek().is_none();
-        has_gap = match contents.rest {
+        let has_gap = match contents.rest {
             Tail::Nothing => false,
             Tail::OneBatch => !is_newest,
             Tail::MoreThanOne => true,
@@ -64,6 +59,11 @@ pub(crate) fn validate(
         let write = if has_gap {
             let what = format!("{} is corrupt after byte {}", path.display(), whole.len());
             losses.add(Extent::End, &what)?;
+            // These go first. Once the corruption is cut off, nothing shows that they follow a gap.
+            for (number, later) in journals.by_ref() {
+                let place = salvage.take(&later).map_err(OpenError::at(&later))?;
+                tracing::warn!(journal = number, kept = %place.display(), "skipping a journal that follows a corrupt one");
+            }
             replace(&path, whole, salvage)
         } else if is_newest {
             rewrite(&file, whole)

@@ -5,17 +5,18 @@
 //! into.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use dynamo_transport::files;
+
 use super::data_loss::{DataLoss, Extent};
+use super::manifests::{Choice, Manifests, Verdict, clear};
 use crate::store::config::StoreConfig;
 use crate::store::datadir::DataDir;
 use crate::store::datadir::salvage::Salvage;
-use crate::store::engine::manifest::{
-    Pruned, check, current_pointer, number, numbered, prune, read_keyspace_ids, set_current,
-};
+use crate::store::engine::manifest::{self, Pruned, check, number, numbered, read_keyspace_ids};
 use crate::store::engine::{Engine, counts};
 use crate::store::error::OpenError;
 use crate::store::format::layout::Space;
@@ -27,28 +28,27 @@ const NAMES: u64 = 0;
 pub(crate) struct Keyspaces<'a> {
     directory: &'a DataDir,
     dir: PathBuf,
+    /// For trials and new keyspaces. An interrupted recovery may leave it behind.
+    scratch: PathBuf,
     damaged: Salvage,
-}
-
-/// The condition of a keyspace.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
-    /// Its manifest is current.
-    Intact,
-    /// It opens, but its manifest may be stale.
-    Unverified,
-    Unreadable,
 }
 
 impl<'a> Keyspaces<'a> {
     pub(crate) fn of(directory: &'a DataDir) -> Self {
-        Self { directory, dir: directory.database().join("keyspaces"), damaged: directory.salvage() }
+        let database = directory.database();
+        Self {
+            directory,
+            dir: database.join("keyspaces"),
+            scratch: database.with_extension("new"),
+            damaged: directory.salvage(),
+        }
     }
 
     /// Makes sure that the engine finds every keyspace of a store that was in use.
     pub(crate) fn repair(&self, losses: &mut DataLoss<'_>) -> Result<(), OpenError> {
         let at = || OpenError::at(&self.dir);
-        fs::create_dir_all(&self.dir).map_err(at())?;
+        files::create_directory(&self.dir, 0o777).map_err(at())?;
+        clear(&self.scratch).map_err(OpenError::at(&self.scratch))?;
         self.take_strays().map_err(at())?;
         self.guard_counts().map_err(at())?;
         let numbers = self.numbers(losses)?;
@@ -58,15 +58,8 @@ impl<'a> Keyspaces<'a> {
             if !dir.try_exists().map_err(at())? {
                 losses.add(Extent::Rows, &format!("the {name} directory is missing ({})", dir.display()))?;
                 self.make_empty(&dir)?;
-                continue;
-            }
-            match self.inspect(&dir).map_err(at())? {
-                State::Intact => {}
-                State::Unverified => {
-                    let what = format!("the {name} manifest may be stale ({})", dir.display());
-                    losses.add(extent_of_old_rows(space), &what)?;
-                }
-                State::Unreadable => self.replace(space, &dir, losses)?,
+            } else if !self.names_newest(&dir)? {
+                self.restore(space, &dir, losses)?;
             }
         }
         Ok(())
@@ -78,35 +71,54 @@ impl<'a> Keyspaces<'a> {
         for space in Space::ALL {
             let dir = self.folder_of(&numbers, space)?;
             if check(&dir).is_err() {
-                self.prune(space, &dir, losses)?;
+                self.restore(space, &dir, losses)?;
                 is_any = true;
             }
         }
         Ok(is_any)
     }
 
-    /// Removes the corrupt tables from a keyspace, or replaces it if that does not help.
-    fn prune(&self, space: Space, dir: &Path, losses: &mut DataLoss<'_>) -> Result<(), OpenError> {
-        let versions = numbered(dir, "v", "").map_err(OpenError::at(dir))?;
-        let Some(&newest) = versions.last() else { return self.replace(space, dir, losses) };
-        let tables = dir.join("tables");
-        match prune(&dir.join(format!("v{newest}")), &tables) {
-            Ok(Pruned { manifest, damaged, left }) if left > 0 && !damaged.is_empty() => {
-                let what = format!("{} tables {damaged:?} in {} are corrupt", space.name(), dir.display());
-                losses.add(extent_of_old_rows(space), &what)?;
-                let prune = || {
-                    fs::write(dir.join(format!("v{}", newest + 1)), manifest)?;
-                    set_current(dir, newest + 1)?;
-                    let there = damaged.iter().map(|table| tables.join(table.to_string()));
-                    there
-                        .filter(|table| table.exists())
-                        .try_for_each(|table| self.damaged.take(&table).map(drop))
-                };
-                prune().map_err(OpenError::at(dir))?;
-                if check(dir).is_ok() { Ok(()) } else { self.replace(space, dir, losses) }
+    /// Whether `current` names the newest manifest, as it does unless a flush or a repair was interrupted.
+    fn names_newest(&self, dir: &Path) -> Result<bool, OpenError> {
+        let newest = numbered(dir, "v", "").map_err(OpenError::at(dir))?.pop_last();
+        let current = manifest::current(dir).map_err(|error| self.directory.open_error(error))?;
+        Ok(current.is_some() && current == newest)
+    }
+
+    /// Gives a keyspace the best manifest that opens, or replaces the keyspace if there is none.
+    fn restore(&self, space: Space, dir: &Path, losses: &mut DataLoss<'_>) -> Result<(), OpenError> {
+        let Some(choice) = self.choose(dir)? else { return self.replace(space, dir, losses) };
+        let name = space.name();
+        let what = match &choice.verdict {
+            Verdict::Complete => return install(dir, &choice.pruned).map_err(OpenError::at(dir)),
+            Verdict::Unverified => format!("the {name} manifest may be stale ({})", dir.display()),
+            Verdict::Lacks(tables) => {
+                let tables: Vec<String> = tables.iter().map(u64::to_string).collect();
+                format!("{name} tables [{}] in {} are corrupt", tables.join(", "), dir.display())
             }
-            _ => self.replace(space, dir, losses),
+        };
+        losses.add(extent_of_old_rows(space), &what)?;
+        self.keep_unlisted(dir, &choice.pruned)
+            .and_then(|()| install(dir, &choice.pruned))
+            .map_err(OpenError::at(dir))
+    }
+
+    fn choose(&self, keyspace: &Path) -> Result<Option<Choice>, OpenError> {
+        Manifests { keyspace, scratch: &self.scratch }
+            .choose()
+            .map_err(|error| self.directory.open_error(error))
+    }
+
+    /// Preserves the tables that the engine will delete because the manifest does not list them.
+    fn keep_unlisted(&self, dir: &Path, pruned: &Pruned) -> io::Result<()> {
+        let tables = dir.join("tables");
+        files::create_directory(&tables, 0o777)?;
+        for table in numbered(&tables, "", "")? {
+            if !pruned.tables.contains_key(&table) {
+                self.damaged.keep(&tables.join(table.to_string()))?;
+            }
         }
+        Ok(())
     }
 
     /// Preserves a keyspace's files and replaces it with an empty one.
@@ -124,7 +136,7 @@ impl<'a> Keyspaces<'a> {
 
     fn make_empty(&self, dir: &Path) -> Result<(), OpenError> {
         check(dir).map_err(|error| self.directory.unreadable(error.to_string()))?;
-        File::open(&self.dir).and_then(|dir| dir.sync_all()).map_err(OpenError::at(&self.dir))
+        files::sync_directory(&self.dir).map_err(OpenError::at(&self.dir))
     }
 
     fn folder_of(&self, numbers: &BTreeMap<&'static str, u64>, space: Space) -> Result<PathBuf, OpenError> {
@@ -138,9 +150,10 @@ impl<'a> Keyspaces<'a> {
     fn numbers(&self, losses: &DataLoss<'_>) -> Result<BTreeMap<&'static str, u64>, OpenError> {
         let at = || OpenError::at(&self.dir);
         let names = self.dir.join(NAMES.to_string());
-        let is_there =
-            names.try_exists().map_err(at())? && self.inspect(&names).map_err(at())? != State::Unreadable;
-        if let Some(numbers) = is_there.then(|| read_keyspace_ids(&names)).flatten() {
+        if names.try_exists().map_err(at())?
+            && self.restore_names(&names)?
+            && let Some(numbers) = read_keyspace_ids(&names)
+        {
             return Ok(numbers);
         }
         // The ids are the same in every store, unless a keyspace was once recreated.
@@ -155,20 +168,32 @@ impl<'a> Keyspaces<'a> {
             .ok_or_else(|| self.directory.unreadable("the keyspace metadata is missing".to_owned()))
     }
 
+    /// Returns whether the meta keyspace has a manifest with all its tables. It holds no rows of ours, so a
+    /// stale one is no loss.
+    fn restore_names(&self, names: &Path) -> Result<bool, OpenError> {
+        if self.names_newest(names)? {
+            return Ok(true);
+        }
+        let Some(Choice { pruned, verdict }) = self.choose(names)? else { return Ok(false) };
+        match verdict {
+            Verdict::Complete => {}
+            Verdict::Unverified => self.keep_unlisted(names, &pruned).map_err(OpenError::at(names))?,
+            Verdict::Lacks(_) => return Ok(false),
+        }
+        install(names, &pruned).map_err(OpenError::at(names))?;
+        Ok(true)
+    }
+
     /// Replaces the meta keyspace with that of a new database.
     fn make_names(&self, names: &Path) -> io::Result<()> {
         tracing::warn!("the keyspace metadata is unreadable; recreating it");
-        let scratch = self.directory.database().with_extension("new");
-        if scratch.try_exists()? {
-            fs::remove_dir_all(&scratch)?;
-        }
-        drop(Engine::open(&scratch, &StoreConfig::default()).map_err(io::Error::other)?);
+        clear(&self.scratch)?;
+        drop(Engine::open(&self.scratch, &StoreConfig::default()).map_err(io::Error::other)?);
         if names.try_exists()? {
             self.damaged.take(names)?;
         }
-        fs::rename(scratch.join("keyspaces").join(NAMES.to_string()), names)?;
-        File::open(&self.dir)?.sync_all()?;
-        fs::remove_dir_all(&scratch)
+        files::take_place(&self.scratch.join("keyspaces").join(NAMES.to_string()), names)?;
+        fs::remove_dir_all(&self.scratch)
     }
 
     /// Moves away files with non-numeric names, on which the engine would fail.
@@ -204,37 +229,12 @@ impl<'a> Keyspaces<'a> {
         }
         Ok(())
     }
+}
 
-    /// Points `current` at the newest manifest that opens.
-    fn inspect(&self, dir: &Path) -> io::Result<State> {
-        let versions = numbered(dir, "v", "")?;
-        let named = fs::read(dir.join("current")).ok();
-        let names =
-            |manifest: u64| Ok::<_, io::Error>(named.as_ref() == Some(&current_pointer(dir, manifest)?));
-        let Some(&newest) = versions.last() else { return Ok(State::Unreadable) };
-        if names(newest)? {
-            return Ok(State::Intact);
-        }
-        // A crash may come between writing a manifest and updating `current`. Both hold the same rows then.
-        let mut state = State::Unverified;
-        for &manifest in &versions {
-            if names(manifest)? {
-                state = State::Intact;
-            }
-        }
-        // The engine deletes tables that the manifest does not list.
-        let tables = dir.join("tables");
-        fs::create_dir_all(&tables)?;
-        let kept = if state == State::Unverified { Some(self.damaged.keep_all(&tables)?) } else { None };
-        for &manifest in versions.iter().rev() {
-            set_current(dir, manifest)?;
-            if check(dir).is_ok() {
-                kept.map_or(Ok(()), |kept| self.damaged.unlink_surviving(&kept, &tables))?;
-                return Ok(state);
-            }
-        }
-        Ok(State::Unreadable)
-    }
+/// Makes a manifest current under a new version, so that an interruption leaves the others as they were.
+fn install(dir: &Path, pruned: &Pruned) -> io::Result<()> {
+    let newest = numbered(dir, "v", "")?.pop_last().unwrap_or_default();
+    manifest::install(dir, newest.saturating_add(1), &pruned.manifest)
 }
 
 /// The severity when a keyspace may hold stale rows. The index is rebuilt, and stale purge epochs are safe.

@@ -8,6 +8,7 @@ pub(super) mod data_loss;
 mod index_repair;
 pub(super) mod journals;
 mod keyspaces;
+mod manifests;
 mod object_repair;
 mod pre_open;
 pub(super) mod repair;
@@ -227,6 +228,9 @@ fn with_index(
         Err(reason) => {
             tracing::warn!(reason, "the index is unreadable; rebuilding it");
             let (rows, folder) = (readable(&engine), engine.path(Space::Index));
+            // The journal keeps them if a crash comes before the next commit. The corruption may have failed
+            // the engine, so this is only an attempt.
+            _ = engine.commit(rows.clone(), Durability::Synced);
             drop(engine);
             Keyspaces::of(directory).replace(Space::Index, &folder, losses)?;
             let engine = open(directory, config, losses)?;

@@ -47,22 +47,22 @@ fn run_child(dir: &Path, seed: u32, library: &Path, disk: &Path, fail_at: u32) -
     child.env("FAIL_AT", fail_at.to_string()).stdout(Stdio::null()).status().unwrap().code()
 }
 
-/// Compiles the `LD_PRELOAD` library that simulates the disk.
-fn disk_library(folder: &Path) -> PathBuf {
-    let library = folder.join("disk.so");
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/store/tests/disk.c");
+/// Compiles one of the C files here into a library for `LD_PRELOAD`.
+pub(super) fn preloaded_library(name: &str, folder: &Path) -> PathBuf {
+    let library = folder.join(format!("{name}.so"));
+    let source = format!("{}/src/store/tests/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links this test compiles a page of C");
     library
 }
 
-/// Runs an ignored test in a child process with that library. `files` maps its environment variables to file
+/// Runs an ignored test in a child process with the simulated disk. `files` maps its environment variables to file
 /// names in `lab`.
 pub(super) fn run_on_simulated_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--ignored", "--exact", test.strip_prefix("dynamo_node::").unwrap_or(test)]);
-    child.env("LD_PRELOAD", disk_library(lab));
+    child.env("LD_PRELOAD", preloaded_library("disk", lab));
     let ended = child.envs(files.iter().map(|(variable, file)| (variable, lab.join(file)))).output().unwrap();
     let output = String::from_utf8_lossy(&ended.stdout);
     assert!(ended.status.success() && output.contains("1 passed"), "{output}");
@@ -71,7 +71,7 @@ pub(super) fn run_on_simulated_disk(test: &str, lab: &Path, files: &[(&str, &str
 #[test]
 fn writes_acknowledged_after_a_failed_sync_survive_power_loss() {
     let (dir, lab) = (fresh_dir(), fresh_dir());
-    let (library, disk) = (disk_library(lab.path()), lab.path().join("disk"));
+    let (library, disk) = (preloaded_library("disk", lab.path()), lab.path().join("disk"));
     assert_eq!(run_child(dir.path(), 1, &library, &disk, 12), Some(5), "the store gives up");
     assert_eq!(run_child(dir.path(), 2, &library, &disk, 0), Some(0), "and goes on after a start");
 
