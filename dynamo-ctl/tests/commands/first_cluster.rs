@@ -54,7 +54,7 @@ fn the_steps_of_the_compose_file_make_a_cluster() {
     };
     let prepare = format!("prepare {}", own_network());
     setup(&prepare).expect_code(0);
-    lab.bash("for file in published/node-?/node.toml; do sed -i s,/var/lib/dynamo,data, $file; dynamo-node run --config $file >>log 2>&1 & done").expect_code(0);
+    lab.bash("for file in published/node-[123]/node.toml; do sed -i s,/var/lib/dynamo,data, $file; dynamo-node run --config $file >>log 2>&1 & done").expect_code(0);
     // Compose repeats this step until it succeeds, and runs both again at each `up`.
     assert!(await_until(TIMEOUT, || setup("found").code == 0), "{:?}", setup("found"));
     setup(&prepare).expect_code(0);
@@ -62,8 +62,40 @@ fn the_steps_of_the_compose_file_make_a_cluster() {
     lab.ctl(&["status", "--until", ".health == \"healthy\""]).expect_code(0);
     assert_eq!(lab.bash("dynamo-ctl put greeting hello >&2 && dynamo-ctl get greeting").text(), "hello");
 
-    assert_eq!(lab.bash("find published -name '*.key' -not -name 'node-*'").expect_code(0).text(), "");
+    // The certificates list host names, and the nodes have only addresses.
+    assert_eq!(lab.bash("dynamo-ctl doctor --only gateway -o name").expect_code(0).text(), "");
+
+    let keys = lab.bash("find published/node-2 -name '*.key'");
+    assert_eq!(keys.expect_code(0).text(), "published/node-2/node-2.key\n");
     setup("renew").expect_code(0);
     let is_loaded = r#"grep "$(dynamo-ctl cert inspect node-3/node-3.pem --jq .serial)" log"#;
     assert!(await_until(TIMEOUT, || lab.bash(is_loaded).code == 0));
+}
+
+/// Runs the real `dynamo-ctl`, and then kills the calling script, once for each command line.
+const KILLER: &str = r#"#!/bin/sh
+PATH=${PATH#*:} dynamo-ctl "$@" || exit
+grep -qsxF -- "$*" interrupted && exit
+echo "$*" >>interrupted
+kill -KILL $PPID
+"#;
+
+#[test]
+fn the_compose_file_prepares_its_nodes_despite_interruptions() {
+    let lab = Lab::new();
+    lab.bash(&format!("mkdir killer && cat >killer/dynamo-ctl <<'END'\n{KILLER}END\nchmod +x killer/*"))
+        .expect_code(0);
+    let prepare = format!(
+        "PATH=$PWD/killer:$PATH PUBLISHED=published sh '{PACKAGING}/container/setup' prepare {} || exit 1",
+        own_network()
+    );
+    let interruptions = (0..20).position(|_| lab.bash(&prepare).code == 0);
+    assert!(interruptions.is_some_and(|count| count > 5), "{interruptions:?}");
+
+    lab.ctl(&["profile", "show", "compose"]).expect_code(0);
+    for n in 1..=4 {
+        let file = format!("published/node-{n}/node.toml");
+        lab.bash(&format!("sed -i s,/var/lib/dynamo,data, {file} && dynamo-node check --config {file}"))
+            .expect_code(0);
+    }
 }

@@ -1,29 +1,34 @@
-# Three nodes on one machine, to try things out. Only the tools can read the keys of the CA and the administrator.
+# Three nodes on one machine, to try things out. See dynamo-containers(7), or shared/docs/guides/containers.md.
 #
-#   docker compose up --detach
+#   docker compose up --wait
 #   docker compose run --rm tools dynamo-ctl put greeting hello
 #   docker compose run --rm tools dynamo-top
-#   docker compose run --rm tools sh /setup renew    # the nodes' certificates
 #
-# The gateway of node-1 is published on this machine:
-#
-#   docker compose cp node-1:/etc/dynamo/node-1/ca.pem .
-#   token=$(docker compose run --rm -T tools dynamo-ctl token issue demo)
-#   curl --cacert ca.pem --oauth2-bearer "$token" https://localhost:7443/v1/buckets
+# Only the tools can read the keys of the CA and the administrator, and a node can read only its own.
 name: dynamo
 
+# `prepare` builds it.
+x-image: &image
+  image: dynamo
+  pull_policy: never
+
 x-tools: &tools
-  build: &build
-    context: ../../..
-    dockerfile: shared/packaging/container/Containerfile
+  <<: *image
   working_dir: /etc/dynamo
   environment:
     HOME: /etc/dynamo
-    PUBLISHED: /var/lib/dynamo
-  volumes: ["config:/etc/dynamo", "published:/var/lib/dynamo", "./setup:/setup:ro"]
+    PUBLISHED: /published
+  volumes:
+    - ./setup:/setup:ro
+    - config:/etc/dynamo
+    - backups:/var/backups/dynamo
+    - node-1-config:/published/node-1
+    - node-2-config:/published/node-2
+    - node-3-config:/published/node-3
+    - node-4-config:/published/node-4
 
 x-node: &node
-  build: *build
+  <<: *image
   restart: unless-stopped
   stop_grace_period: 45s
   read_only: true
@@ -38,34 +43,59 @@ x-node: &node
 services:
   prepare:
     <<: *tools
-    command: sh /setup prepare 172.29.74
+    build:
+      context: ../../..
+      dockerfile: shared/packaging/container/Containerfile
+    # New volumes belong to root.
+    user: root
+    command: >-
+      sh -c 'chown 65534:65534 /published/* &&
+      exec setpriv --reuid 65534 --regid 65534 --clear-groups sh /setup prepare 172.29.74'
   node-1:
     <<: *node
-    command: dynamo-node run --config /etc/dynamo/node-1/node.toml
-    volumes: ["published:/etc/dynamo:ro", "node-1:/var/lib/dynamo"]
+    hostname: node-1
+    volumes: ["node-1-config:/etc/dynamo:ro", "node-1:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.11 } }
     ports: ["127.0.0.1:7443:7443", "127.0.0.1:6380:6380"]
   node-2:
     <<: *node
-    command: dynamo-node run --config /etc/dynamo/node-2/node.toml
-    volumes: ["published:/etc/dynamo:ro", "node-2:/var/lib/dynamo"]
+    hostname: node-2
+    volumes: ["node-2-config:/etc/dynamo:ro", "node-2:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.12 } }
   node-3:
     <<: *node
-    command: dynamo-node run --config /etc/dynamo/node-3/node.toml
-    volumes: ["published:/etc/dynamo:ro", "node-3:/var/lib/dynamo"]
+    hostname: node-3
+    volumes: ["node-3-config:/etc/dynamo:ro", "node-3:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.13 } }
+  # A spare, to join.
+  node-4:
+    <<: *node
+    profiles: [spare]
+    hostname: node-4
+    volumes: ["node-4-config:/etc/dynamo:ro", "node-4:/var/lib/dynamo"]
+    networks: { default: { ipv4_address: 172.29.74.14 } }
   found:
     <<: *tools
-    command: sh /setup found
-    restart: on-failure
+    # It stays, because `up --wait` takes a container that has exited for a failure.
+    command: sh -c 'until sh /setup found; do sleep 1; done; exec sleep infinity'
+    init: true
     depends_on: [node-1, node-2, node-3]
   tools:
     <<: *tools
     profiles: [tools]
     command: dynamo-ctl status
 
-volumes: { config: {}, published: {}, node-1: {}, node-2: {}, node-3: {} }
+volumes:
+  config:
+  backups:
+  node-1:
+  node-2:
+  node-3:
+  node-4:
+  node-1-config:
+  node-2-config:
+  node-3-config:
+  node-4-config:
 
 networks:
   default:
