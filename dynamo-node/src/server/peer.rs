@@ -21,7 +21,7 @@ pub(crate) async fn serve(connection: &Connection, server: &ServerContext) {
     if caller == server.node {
         let reason = "duplicate node id: two processes use the same certificate";
         server.refused(connection, "send a peer message", "cut-off", reason);
-        // Peers report a real clone. This also repeats if a seed is another address of this node.
+        // Peers report the clone.
         tracing::warn!(name: HAS_FINDING, remote = %connection.remote_addr(), reason, "peer disconnected");
         return connection.close(reason);
     }

@@ -17,6 +17,7 @@ use crate::link::admission::{Admission, negotiated_protocol, verify_node};
 use crate::link::closing::{self, Close};
 use crate::link::connection::Connection;
 use crate::link::counters::{Counters, Refusal, SharedCounters};
+use crate::link::own_dials::DialMark;
 use crate::link::probe::ProbingSocket;
 use crate::link::socket;
 use crate::link::state::{EndpointContext, Link, Peer};
@@ -65,6 +66,7 @@ struct Inner {
     settings: Arc<Settings>,
     counters: Arc<SharedCounters>,
     revoked: RevocationList,
+    mark: DialMark,
 }
 
 /// The client configuration for each plane, replaced atomically on reload.
@@ -115,8 +117,9 @@ impl Endpoint {
             revoked: revoked.clone(),
             turned_away: rejections,
         });
+        let mark = DialMark::new();
         if accepts {
-            tokio::spawn(accept_loop(quinn.clone(), admission, sender));
+            tokio::spawn(accept_loop(quinn.clone(), mark, admission, sender));
         }
         let client_configs = RwLock::new(Arc::new(client_configs));
         let (admitted, turned_away) = (Mutex::new(admitted), Mutex::new(turned_away));
@@ -131,6 +134,7 @@ impl Endpoint {
             settings,
             counters,
             revoked,
+            mark,
         };
         Ok(Self { inner: Arc::new(inner) })
     }
@@ -162,6 +166,8 @@ impl Endpoint {
     }
 
     /// Connects to a node of this cluster and waits to be admitted, up to the handshake timeout.
+    ///
+    /// An address that leads back to this endpoint is unreachable.
     pub async fn dial(&self, addr: SocketAddr, plane: Plane) -> Result<Connection, LinkError> {
         let limit = self.inner.settings.handshake_timeout;
         match tokio::time::timeout(limit, self.dial_unbounded(addr, plane)).await {
@@ -173,7 +179,8 @@ impl Endpoint {
     async fn dial_unbounded(&self, addr: SocketAddr, plane: Plane) -> Result<Connection, LinkError> {
         let unreachable = |reason: String| LinkError::Unreachable { addr, reason };
         let inner = &self.inner;
-        let config = inner.client_configs().config(plane);
+        let mut config = inner.client_configs().config(plane);
+        inner.mark.apply(&mut config);
         let connecting = inner
             .quinn
             .connect_with(config, addr, tls::NODE_DNS_NAME)
@@ -297,10 +304,17 @@ impl ClientConfigs {
 }
 
 /// Spawns an admission task for each incoming connection until the endpoint closes.
-async fn accept_loop(quinn: quinn::Endpoint, admission: Arc<Admission>, admitted: mpsc::Sender<Connection>) {
+async fn accept_loop(
+    quinn: quinn::Endpoint,
+    mark: DialMark,
+    admission: Arc<Admission>,
+    admitted: mpsc::Sender<Connection>,
+) {
     while let Some(incoming) = quinn.accept().await {
         let in_progress = admission.limiter.handshakes();
-        if in_progress >= admission.settings.handshakes_max {
+        if mark.is_on(&incoming) {
+            incoming.refuse();
+        } else if in_progress >= admission.settings.handshakes_max {
             admission.counters.refused(Refusal::TooMany);
             incoming.refuse();
         } else if in_progress >= admission.settings.handshakes_unproven_max && incoming.may_retry() {

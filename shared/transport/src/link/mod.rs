@@ -8,6 +8,7 @@ pub mod counters;
 pub mod endpoint;
 pub mod incoming;
 pub(crate) mod lane;
+mod own_dials;
 mod pending;
 pub mod pool;
 mod probe;

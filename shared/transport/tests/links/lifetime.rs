@@ -30,6 +30,18 @@ async fn an_address_in_use_is_named() {
 }
 
 #[tokio::test]
+async fn a_node_reaches_its_clone_but_not_itself() {
+    let credentials = credentials(&authority(1), Role::Node);
+    let bind = || Endpoint::bind(loopback(), &credentials, Settings::default()).unwrap();
+    let node = bind();
+    let clone = bind();
+    node.dial(clone.local_addr(), Plane::Peer).await.unwrap();
+    let error = node.dial(node.local_addr(), Plane::Peer).await.unwrap_err();
+    assert!(matches!(error, LinkError::Unreachable { .. }), "{error}");
+    assert_eq!(node.counters().refused_too_many + node.counters().refused_other, 0);
+}
+
+#[tokio::test]
 async fn reload_affects_only_new_connections() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
