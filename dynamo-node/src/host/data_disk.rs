@@ -70,9 +70,9 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
     let point = entries
         .map(|line| line.split_whitespace().map(unescape))
         .filter_map(|mut fields| fields.next().zip(fields.next()))
-        .find_map(|(source, point)| {
-            (source != point && data_dir.starts_with(&point) && is_missing(&point)).then_some(point)
-        })?;
+        .filter(|(source, point)| source != point && point.is_absolute())
+        .map(|(_, point)| real_path(&point))
+        .find(|point| data_dir.starts_with(point) && is_missing(point))?;
     boot_of(&data_dir).is_none().then(|| (point, format!("remove its line from {FSTAB}")))
 }
 
@@ -108,6 +108,8 @@ mod tests {
             |config: &Config, fstab: &str| missing_mount(config, &Mounts::parse(root), fstab).is_some();
         assert!(!waits(&config, &format!("a / ext4\n#b {} xfs", disk.display())));
         assert!(waits(&config, &format!("b\t{}/ xfs nofail", disk.display())));
+        std::os::unix::fs::symlink(home.path(), home.path().join("link")).unwrap();
+        assert!(waits(&config, &format!("b {}/link/disk xfs", home.path().display())), "through a link");
 
         fs::create_dir(&disk).unwrap();
         fs::write(disk.join("BOOT"), "2").unwrap();
