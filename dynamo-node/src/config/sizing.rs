@@ -88,7 +88,16 @@ impl Config {
 
     /// A warning for the operator if the settings do not fit the memory limit.
     pub(crate) fn memory_warning(&self) -> Option<String> {
-        let limit = self.resources.cgroup_bytes? / MIB;
+        self.memory_warning_under(self.resources.cgroup_bytes?)
+    }
+
+    /// Like [`Self::memory_warning`], for a running node, whose limit may have changed.
+    pub(crate) fn current_memory_warning(&self) -> Option<String> {
+        self.memory_warning_under(cgroup_limit(Path::new("/"))?)
+    }
+
+    fn memory_warning_under(&self, limit_bytes: u64) -> Option<String> {
+        let limit = limit_bytes / MIB;
         let gateway = self.gateway.addresses().next().map_or(0, |_| self.gateway.memory_bytes_max);
         let buffers = self.store.cache_bytes / MIB + 6 * (self.store.memtable_bytes / MIB) + gateway / MIB;
         if buffers <= limit * 3 / 4 {

@@ -30,7 +30,7 @@ pub(crate) fn problems(config: &Config) -> Vec<HostProblem> {
         swapped.map(|bytes| {
             problem("is being swapped out", format!("{} MiB are in swap: add memory, or lower cache_bytes", bytes >> 20))
         }),
-        config.memory_warning().filter(|_| is_deployed).map(|warning| problem("has too little memory for its settings", warning)),
+        config.current_memory_warning().filter(|_| is_deployed).map(|warning| problem("has too little memory for its settings", warning)),
     ];
     found.into_iter().flatten().collect()
 }

@@ -26,8 +26,20 @@ static STAT: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/st
 static IO: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/io").ok());
 static STATUS: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/status").ok());
 
-static MEMORY_LIMIT: LazyLock<Option<u64>> =
-    LazyLock::new(|| machine_memory().into_iter().chain(cgroup_limit(Path::new("/"))).min());
+/// The last reading of [`memory_limit`].
+static MEMORY_LIMIT: Mutex<Option<u64>> = Mutex::new(None);
+
+/// The cgroup's limit, or else the machine's memory. Either may change while the node runs.
+pub(crate) fn memory_limit() -> Option<u64> {
+    let cgroup = cgroup_limit(Path::new("/"));
+    let machine = machine_memory();
+    let mut last = MEMORY_LIMIT.lock().unwrap_or_else(PoisonError::into_inner);
+    // Without a free descriptor nothing could be read, and the last reading stays.
+    if let Some(machine) = machine {
+        *last = Some(machine.min(cgroup.unwrap_or(u64::MAX)));
+    }
+    *last
+}
 
 pub(crate) fn machine_memory() -> Option<u64> {
     bytes_of(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal:")
@@ -36,7 +48,7 @@ pub(crate) fn machine_memory() -> Option<u64> {
 /// Opens the `/proc` files early, while descriptors are still available.
 pub(crate) fn prepare() {
     LazyLock::force(&STATUS);
-    LazyLock::force(&MEMORY_LIMIT);
+    memory_limit();
     sample();
 }
 
@@ -80,7 +92,7 @@ fn per_second(readings: &VecDeque<(Instant, ProcessUsage)>) -> ProcessUsage {
 pub(crate) fn measure(report: &mut NodeReport) {
     report.process = per_second(&READINGS.lock().unwrap_or_else(PoisonError::into_inner));
     report.memory_bytes = resident_bytes();
-    report.memory_limit_bytes = *MEMORY_LIMIT;
+    report.memory_limit_bytes = memory_limit();
     report.descriptors_limit = getrlimit(Resource::Nofile).current;
     report.descriptors_open = match fs::metadata(DESCRIPTORS) {
         // From Linux 6.2 on, the size is the count.
