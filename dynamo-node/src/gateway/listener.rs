@@ -341,6 +341,10 @@ impl Listener {
         let stream = acceptor.accept(stream).await.inspect_err(|error| {
             self.backend.record_refusal(from, "not-admitted", &error.to_string());
         })?;
+        // No session ticket follows the handshake. A client with Nagle's algorithm would hold its first request until the
+        // delayed acknowledgement, 40 ms later.
+        #[cfg(target_os = "linux")]
+        socket2::SockRef::from(stream.get_ref().0).set_tcp_quickack(true)?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let identity =
             certificate.map(|der| Identity::with_access(der)).transpose().map_err(io::Error::other)?;
