@@ -14,6 +14,10 @@ use crate::prelude::*;
 
 const REPLY_BYTES_MAX: u64 = 1024;
 
+/// A request fills two Ethernet packets, so that it fails on a path that drops those. The Redis port accepts 4 KiB
+/// before AUTH.
+const PADDING_BYTES: usize = 3_600;
+
 /// The step that failed, with its error.
 type Failed = (ProbeStep, String);
 
@@ -53,10 +57,15 @@ pub(super) async fn probe(
     let mut stream = step(ProbeStep::Tls, deadline, tls::connect(&target.host, stream)).await?;
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
     target.expected.check_identity(&chain).map_err(|error| (ProbeStep::Tls, error))?;
+    let padding = "x".repeat(PADDING_BYTES);
     let request = match target.port {
-        Port::Http => format!("GET /health/live HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n"),
+        Port::Http => {
+            format!(
+                "GET /health/live HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\nx-padding: {padding}\r\n\r\n"
+            )
+        }
         // PING would count as a request without a token.
-        _ => "*1\r\n$4\r\nQUIT\r\n".to_owned(),
+        _ => format!("*2\r\n$4\r\nQUIT\r\n${PADDING_BYTES}\r\n{padding}\r\n"),
     };
     let mut reply = Vec::new();
     let exchange = async {
@@ -114,9 +123,14 @@ fn check_reply(port: Port, reply: &[u8]) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use dynamo_transport::{Authority, Clock, Credentials, Subject, Window};
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
+    use shared::id::ClusterId;
     use tokio::net::{TcpListener, TcpSocket};
+    use tokio_rustls::TlsAcceptor;
 
     use super::*;
 
@@ -138,6 +152,38 @@ mod tests {
         assert_eq!(failed(silent.local_addr().unwrap().port()).await, ProbeStep::Tls);
         let stalled = check_reply(Port::Http, b"HTTP/1.1 503\r\na: b\r\n\r\nstalled\n");
         assert_eq!(stalled.unwrap_err(), "it replied HTTP/1.1 503 stalled");
+    }
+
+    #[tokio::test]
+    async fn a_port_that_receives_only_small_requests_fails() {
+        let window = Window::days_from(Clock::system().now(), 1);
+        let authority = Authority::create(ClusterId(1), window).unwrap();
+        let issued =
+            authority.issue(&Subject::Node { node: NodeId(1), name: "a".parse().unwrap() }, window).unwrap();
+        let credentials = Credentials::from_pem(
+            authority.certificate_pem(),
+            &issued.certificate_pem,
+            &issued.key_pem,
+            &Clock::system(),
+        );
+        let acceptor = TlsAcceptor::from(Arc::new(credentials.unwrap().tcp_server().unwrap()));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let number = listener.local_addr().unwrap().port();
+        for (port, reply) in [(Port::Http, "HTTP/1.1 200 OK\r\n\r\n"), (Port::Redis, "+OK\r\n")] {
+            let serve = async {
+                let mut stream = acceptor.accept(listener.accept().await.unwrap().0).await.unwrap();
+                if stream.read(&mut vec![0; 16_384]).await.unwrap() <= 1_400 {
+                    stream.write_all(reply.as_bytes()).await.unwrap();
+                }
+                stream.shutdown().await.unwrap();
+            };
+            let expected = Expected { node: None, is_verified: false };
+            let target = Target { port, host: "127.0.0.1".into(), number, is_private: false, expected };
+            let trust = Trust::new(None);
+            let within = Duration::from_mins(1);
+            let (probed, ()) = tokio::join!(probe(&target, &trust, within, within), serve);
+            assert_eq!(probed.unwrap_err().0, ProbeStep::Reply);
+        }
     }
 
     proptest! {

@@ -91,7 +91,7 @@ fn describe(step: ProbeStep) -> (&'static str, &'static str) {
         ),
         ProbeStep::Reply => (
             "does not reply correctly",
-            "check the node's log and any proxy in front of it; restart the node if it has hung",
+            "check the node's log and any proxy in front of it, and that the path carries large packets; restart the node if it has hung",
         ),
     }
 }
