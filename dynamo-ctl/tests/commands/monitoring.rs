@@ -9,11 +9,16 @@ use serde_json::Value;
 
 use crate::site::PACKAGING;
 
+/// A change of `severity` would restart the timer of `for`, so a finding that was critical just now stays critical.
 fn alert(code: Check) -> String {
     let name: String = code.as_str().split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect();
     format!(
         r#"      - alert: Dynamo{name}
-        expr: max by (cluster, node, severity) (dynamo_finding{{code="{code}",severity!="note",symptom="false"}})
+        expr: |
+          (
+            max by (cluster, node, severity) (last_over_time(dynamo_finding{{code="{code}",severity="critical",symptom="false"}}[2m]))
+            or on (cluster, node) max by (cluster, node, severity) (dynamo_finding{{code="{code}",severity="warning",symptom="false"}})
+          ) and on (cluster, node) dynamo_finding{{code="{code}",severity!="note",symptom="false"}}
         for: 1m
         annotations:
           summary: {}

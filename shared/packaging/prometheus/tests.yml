@@ -18,6 +18,15 @@ tests:
     promql_expr_test:
       - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 4m, exp_samples: [{ value: 1 }] }
       - { expr: ALERTS, eval_time: 8m, exp_samples: [] }
+  - name: a node in a crash loop raises its alert, although the severity keeps changing
+    interval: 1m
+    input_series:
+      - { series: 'dynamo_finding{cluster="shop",code="down",node="a",severity="critical",symptom="false"}', values: 1 stale 1 stale 1 stale }
+      - { series: 'dynamo_finding{cluster="shop",code="down",node="a",severity="warning",symptom="false"}', values: _ 1 stale 1 stale }
+    promql_expr_test:
+      - { expr: &down 'count(ALERTS{alertname="DynamoDown",alertstate="firing",severity="critical"})', eval_time: 1m, exp_samples: [{ value: 1 }] }
+      - { expr: *down, eval_time: 3m, exp_samples: [{ value: 1 }] }
+      - { expr: *down, eval_time: 5m, exp_samples: [] }
   - name: old findings raise an alert, and so do none at all
     interval: 1m
     input_series:
