@@ -1,5 +1,6 @@
 //! Chooses the gateway ports to try, and confirms their failures.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_client::findings::Observed;
@@ -16,8 +17,12 @@ use crate::survey::{STATUS_TIMEOUT, Survey};
 /// All that a firewall costs if it drops this host's packets to every node.
 const FIRST_CONNECT_TIMEOUT: Duration = Duration::from_millis(600);
 
-pub(super) async fn probe_all(app: &App, members: &Members, survey: &Survey) -> Vec<GatewayProbe> {
-    let configurations = super::ask(members, survey, Query::Configuration).await;
+pub(super) async fn probe_all(
+    app: &App,
+    members: &Members,
+    survey: &Survey,
+    configurations: &BTreeMap<NodeId, ConfigurationReport>,
+) -> Vec<GatewayProbe> {
     let trust = Trust::new(app.profile().ok().map(|(_, profile)| profile.ca.clone()));
     let within = app.global.timeout.unwrap_or(STATUS_TIMEOUT);
     let try_port = async |port| {

@@ -640,7 +640,7 @@ groups:
           ) and on (cluster, node) dynamo_finding{code="failing",severity!="note",symptom="false"}
         for: 1m
         annotations:
-          summary: "An operation of a node failed, and has not succeeded since, or the node would not start with its current files."
+          summary: "An operation of a node failed and has not succeeded since, the node would not start with its current files, or it did not answer a check."
           runbook: dynamo-ctl explain failing
       - alert: DynamoMixedServices
         expr: |

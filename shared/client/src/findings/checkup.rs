@@ -11,7 +11,7 @@ pub use super::rules::changes::{add_changes, wants_changes};
 pub use super::rules::restart::excuse_restart;
 
 /// The results for a cluster. A node is missing where it did not respond, or its release or the caller's role
-/// does not allow the query.
+/// does not allow the query, or it is in `unanswered`.
 #[derive(Debug, Clone, Default)]
 pub struct Checkup {
     pub gateways: Vec<GatewayProbe>,
@@ -22,6 +22,18 @@ pub struct Checkup {
     pub activities: Vec<Activity>,
     /// The transfer limit in bytes per second; zero if there is none.
     pub transfer_limit: u64,
+    pub unanswered: Vec<Unanswered>,
+}
+
+/// A check that a node failed to answer, although it had responded to the survey.
+#[derive(Debug, Clone)]
+pub struct Unanswered {
+    pub node: NodeId,
+    /// What was to be checked, such as "its next start".
+    pub subject: &'static str,
+    pub error: String,
+    /// Whether the node has stopped or restarted since the survey, which explains it.
+    pub has_stopped: bool,
 }
 
 /// One attempt to use a gateway port.

@@ -296,7 +296,7 @@ checks! {
         "`dynamo-ctl status` shows the queueing delay and loss between zones, and `node show NODE` per peer.",
         "Write less, add bandwidth, or remove the packet loss. `dynamo-ctl client list` shows who writes the most.";
     Failing "failing":
-        "An operation of a node failed, and has not succeeded since, or the node would not start with its current files.",
+        "An operation of a node failed and has not succeeded since, the node would not start with its current files, or it did not answer a check.",
         "The finding has the operation and its last error. The node's log has the earlier ones. On the node, `dynamo-node check` repeats the start-up checks.",
         "Fix the cause of the error. The finding clears when the node's next attempt succeeds.";
     MixedServices "mixed-services":

@@ -37,6 +37,7 @@ mod slow_replicas;
 mod target;
 #[cfg(test)]
 mod tests;
+mod unanswered;
 mod work;
 pub(super) mod zones;
 
@@ -92,6 +93,7 @@ impl ClusterSnapshot {
             hosts::run_checks,
             next_start::run_checks,
             logs::run_checks,
+            unanswered::run_checks,
             gateways::run_checks,
             recovery::run_checks,
         ] {
