@@ -63,6 +63,16 @@ pub(super) fn request(
     }
 }
 
+/// What the audit log says of a command. It has no secrets or hashes of them.
+pub(crate) fn command_text(command: &Command, state: Option<&ClusterState>) -> String {
+    truncated(describe::command(command, state).0)
+}
+
+/// What the audit log says of a command's result.
+pub(crate) fn result_text(result: &AdminResult) -> String {
+    result.as_ref().map_or_else(ToString::to_string, done_text)
+}
+
 pub(super) fn truncated(mut message: String) -> String {
     if let Some((end, _)) = message.char_indices().nth(DESCRIPTION_CHARS_MAX) {
         message.truncate(end);
@@ -73,9 +83,9 @@ pub(super) fn truncated(mut message: String) -> String {
 
 /// The event for the result of an admin request.
 pub(super) fn result(pending: PendingEntry, result: &AdminResult, state_after: u64) -> Event {
-    let (outcome, detail, version) = match result {
-        Ok(done) => ("done", done_text(done), version_of(done)),
-        Err(failure) => (failure.code(), failure.to_string(), 0),
+    let (outcome, version) = match result {
+        Ok(done) => ("done", version_of(done)),
+        Err(failure) => (failure.code(), 0),
     };
     Event {
         kind: AuditKind::Answered,
@@ -83,7 +93,7 @@ pub(super) fn result(pending: PendingEntry, result: &AdminResult, state_after: u
         // If another member made the change, this node may not have the new version yet.
         state_after: Some(state_after.max(version)),
         outcome: Some(outcome.to_owned()),
-        detail: Some(detail),
+        detail: Some(result_text(result)),
         ..*pending.event
     }
 }

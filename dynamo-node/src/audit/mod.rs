@@ -41,6 +41,7 @@ use shared::wire::control::Command;
 use tokio::sync::oneshot;
 
 use crate::failing::Failing;
+pub(crate) use events::{command_text, result_text};
 use files::Files;
 use log::Log;
 use writer::{AuditWriter, Job};

@@ -39,8 +39,9 @@ impl Advertise {
         });
         // DNS rotates its answers; the choice should survive a restart.
         usable.min_by_key(|address| (address.ip() != listen.ip(), *address)).ok_or_else(|| {
+            let found = found.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
             io::Error::other(format!(
-                "it resolves to {found:?}, where other hosts cannot reach a node that listens on {listen}"
+                "it resolves to {found}, where other hosts cannot reach a node that listens on {listen}"
             ))
         })
     }

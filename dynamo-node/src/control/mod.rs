@@ -23,7 +23,7 @@ use shared::wire::node::NodeReport;
 use shared::wire::plan::Author;
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::audit::{Caller, PendingEntry};
+use crate::audit::{Caller, PendingEntry, command_text};
 use crate::context::ServerContext;
 use crate::inbox::{AuditedCommand, NodeRequest, ReplyTo, ReportTo, send_response};
 use crate::observe::archiver::Archiver;
@@ -82,7 +82,9 @@ impl Call<'_> {
         let audited = async {
             let command = server.admit(decode_command(connection.protocol(), payload))?;
             let (caller, remote) = (connection.identity(), connection.remote_addr());
-            tracing::info!(%caller, serial = caller.serial, %remote, admin = ?command, "admin request received");
+            let admin =
+                command_text(&command, server.metadata.borrow().as_ref().map(|metadata| &metadata.state));
+            tracing::info!(%caller, serial = caller.serial, %remote, admin, "admin request received");
             let author = Author { name: caller.to_string(), serial: caller.serial.clone() };
             audit(server, &Caller::of(connection), author, command).await
         };

@@ -32,7 +32,7 @@ use shared::wire::vitals::{LastWords, Machine};
 use tokio::sync::{RwLock, mpsc};
 use tokio::task::JoinSet;
 
-use crate::audit::PendingEntry;
+use crate::audit::{PendingEntry, result_text};
 use crate::clocks::{Alarm, Clocks};
 use crate::context::ServerContext;
 use crate::control::{PendingCommand, Turn, send_report};
@@ -394,7 +394,7 @@ impl Runtime {
             }
             (call, Reply::Command(result)) => {
                 let Some(pending) = self.commands.remove(&call) else { return };
-                tracing::info!(?result, "admin request completed");
+                tracing::info!(result = result_text(&result), "admin request completed");
                 if matches!(result, Err(Failure::NoMajority { .. })) {
                     self.unknown_outcomes.insert(call, pending.0.clone());
                 }

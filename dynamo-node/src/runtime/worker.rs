@@ -207,7 +207,9 @@ impl Worker {
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
                     Effect::Reply(..) | Effect::SetAddress(..) => {
-                        tracing::error!(?effect, "unexpected effect from a shard");
+                        tracing::error!(
+                            "internal error, please report this bug: a shard sent an admin reply or an address"
+                        );
                     }
                 }
             }

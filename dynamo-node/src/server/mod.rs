@@ -36,6 +36,15 @@ pub(crate) fn refused_connections(counters: &Counters) -> u64 {
         + counters.refused_other
 }
 
+fn plane_name(plane: Plane) -> &'static str {
+    match plane {
+        Plane::Peer => "peer",
+        Plane::Client => "client",
+        Plane::Look => "look",
+        Plane::Admin => "admin",
+    }
+}
+
 /// Accepts connections until the endpoint is closed.
 pub(crate) async fn accept(endpoint: Endpoint, server: Arc<ServerContext>) {
     tokio::select! {
@@ -61,7 +70,7 @@ async fn accept_connections(endpoint: Endpoint, server: Arc<ServerContext>) {
 
 async fn serve(accepted: Accepted, server: Arc<ServerContext>, epoch: Epoch) {
     let Accepted { identity, plane, remote_addr, connection } = accepted;
-    tracing::debug!(caller = %identity, remote = %remote_addr, ?plane, "connection accepted");
+    tracing::debug!(caller = %identity, remote = %remote_addr, plane = plane_name(plane), "connection accepted");
     let served = match plane {
         Plane::Peer => return peer::serve(&connection, &server).await,
         // A peer keeps an idle connection for usage queries, which would hold the port of a dropped daemon.

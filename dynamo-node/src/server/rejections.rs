@@ -91,7 +91,7 @@ fn refusal(rejection: &TurnedAway) -> Refusal {
     Refusal {
         caller: Caller::new(rejection.identity.as_ref(), rejection.remote_addr),
         what: match rejection.plane {
-            Some(plane) => format!("connect to the {} plane", format!("{plane:?}").to_lowercase()),
+            Some(plane) => format!("connect to the {} plane", super::plane_name(plane)),
             None => "connect".to_owned(),
         },
         // A broken link leaves an incomplete handshake, which must not be reported as a certificate problem.
@@ -100,15 +100,23 @@ fn refusal(rejection: &TurnedAway) -> Refusal {
     }
 }
 
-fn log(limiter: &mut LogLimiter, TurnedAway { remote_addr, identity, plane, reason }: TurnedAway) {
+fn log(limiter: &mut LogLimiter, rejection: TurnedAway) {
+    let is_timeout = rejection.is_timeout();
+    let TurnedAway { remote_addr, identity, plane, reason } = rejection;
     let (may_write, left_out) = limiter.may_write(Instant::now());
     if left_out > 0 {
         tracing::warn!(name: EXTERNAL, left_out, "suppressed log lines for rejected connections");
     }
-    if may_write {
-        let caller = identity.map_or_else(|| "unknown".to_owned(), |identity| identity.to_string());
-        tracing::warn!(name: EXTERNAL, remote = %remote_addr, caller, ?plane, reason, "connection rejected");
+    if !may_write {
+        return;
     }
+    // A member behind a one-way cut causes this, and must not look like a stranger to be blocked.
+    if is_timeout {
+        return tracing::info!(remote = %remote_addr, "incoming handshake timed out");
+    }
+    let caller = identity.map_or_else(|| "unknown".to_owned(), |identity| identity.to_string());
+    let plane = plane.map(super::plane_name);
+    tracing::warn!(name: EXTERNAL, remote = %remote_addr, caller, plane, reason, "connection rejected");
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ pub(crate) fn cached_max() -> usize {
     if current != maximum
         && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })
     {
-        tracing::warn!(%error, ?current, "cannot raise the open file limit");
+        tracing::warn!(%error, current, "cannot raise the open file limit");
     }
     cached_within(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
 }
