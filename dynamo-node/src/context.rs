@@ -96,6 +96,14 @@ impl ServerContext {
         }
     }
 
+    /// A member's name, or the id of any other node.
+    pub(crate) fn name_of(&self, node: NodeId) -> String {
+        self.metadata
+            .borrow()
+            .as_ref()
+            .map_or_else(|| node.to_string(), |metadata| metadata.state.name_of(node))
+    }
+
     /// Counts a rejected request, and records it in the audit log.
     pub(crate) fn refused(&self, connection: &Connection, what: &str, code: &str, reason: &str) {
         self.refused_requests.fetch_add(1, Relaxed);

@@ -97,7 +97,7 @@ impl Dialer {
             connection.closed().await
         };
         tokio::select! {
-            end = end => tracing::info!(peer = %self.node, %end, "peer connection lost"),
+            end = end => tracing::info!(peer = %self.server.name_of(self.node), %end, "peer connection lost"),
             _ = self.addresses.changed() => connection.close("peer address changed"),
         }
         self.server.dispatcher.control.send(NodeEvent::Disconnected(self.node)).is_ok()
@@ -110,9 +110,9 @@ impl Dialer {
         }
         match error {
             LinkError::Unreachable { .. } | LinkError::Closed { .. } => {
-                tracing::info!(peer = %self.node, %error, "peer unreachable");
+                tracing::info!(peer = %self.server.name_of(self.node), %error, "peer unreachable");
             }
-            _ => tracing::warn!(peer = %self.node, %error, "cannot connect to peer"),
+            _ => tracing::warn!(peer = %self.server.name_of(self.node), %error, "cannot connect to peer"),
         }
         self.last_error = message;
     }

@@ -64,6 +64,9 @@ impl Runtime {
             Notice::Forked { node } => {
                 tracing::error!(peer = %self.name_of(*node), "peer's cluster metadata has diverged from this node's, so it counts as down; see `dynamo-ctl doctor`");
             }
+            Notice::Liveness { node, liveness: Liveness::Down } if !self.monitor.has_stopped(*node) => {
+                tracing::warn!(name: HAS_FINDING, peer = %self.name_of(*node), "peer is down");
+            }
             Notice::Liveness { node, liveness } => {
                 tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");
             }

@@ -1,14 +1,57 @@
-//! A node keeps serving and stops cleanly when its log destination is full, closed or blocked.
+//! What a node logs, and that it keeps serving and stops cleanly when its log destination is full, closed or blocked.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind, PipeWriter, Read, Write};
 use std::process::{Command, Stdio};
 
+use dynamo_transport::Subject;
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::Signal;
 use shared::quorum::Quorum;
+use shared::wire::access::{Grant, SecretHash};
+use shared::wire::options::TokenOptions;
+use shared::wire::{Plane, control};
 
-use crate::fixture::{Fixture, Process};
+use crate::fixture::{Fixture, Process, name};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_peer_is_one_warning_by_name_and_a_stopped_one_is_none() {
+    let fixture = Fixture::new();
+    let [_one, two, mut three] = [1, 2, 3].map(|n| fixture.spawn(n));
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let observer = fixture.observer(1).await;
+    observer.await_status("it has met both", |s| s.partitions_compared == s.partitions_owned).await;
+    for n in [1, 2] {
+        fixture.await_log_times(n, &["peer connected"], 2).await;
+    }
+    let before = fixture.log(1).len();
+    three.kill_9();
+    two.signal(Signal::TERM);
+    for peer in ["peer=node-2", "peer=node-3"] {
+        fixture.await_log(1, &["peer connection lost", peer]).await;
+        fixture.await_log(1, &["peer unreachable", peer]).await;
+    }
+    fixture.await_log(1, &["INFO", "peer=node-2", "Down"]).await;
+    fixture.await_log(1, &["WARN", "peer is down", "peer=node-3"]).await;
+    let log = fixture.log(1).split_off(before);
+    assert_eq!(log.lines().filter(|line| line.contains("WARN") && line.contains("peer")).count(), 1, "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requests_and_rejections_are_logged_in_words_and_without_a_token_hash() {
+    let fixture = Fixture::new();
+    let _node = fixture.spawn(1);
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let admin = fixture.caller(1, &Subject::Admin(name("alice")), Plane::Admin).await;
+    let grant = Grant { name: name("shop"), buckets: Vec::new(), is_read_only: false };
+    let token = (SecretHash::of(b"secret"), grant, TokenOptions::default());
+    admin.command(&control::Command::IssueToken(token)).await.unwrap();
+    fixture.dialler(&Subject::Client(name("carl"))).dial(fixture.address(1), Plane::Admin).await.unwrap_err();
+    fixture.await_log(1, &["connection rejected", "carl"]).await;
+    let log = fixture.log(1);
+    assert!(log.contains("admin=\"issue access token shop\""), "{log}");
+    assert!(!["SecretHash", "Some(", "Ok(", " { "].iter().any(|form| log.contains(form)), "{log}");
+}
 
 /// Asserts that the node serves before and after a certificate reload, which it logs, and then stops cleanly.
 async fn assert_serves_and_stops(fixture: &Fixture, mut node: Process) {

@@ -16,6 +16,7 @@ use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, LastWord
 
 use self::outages::Outages;
 use self::siblings::SiblingScan;
+use crate::warnings::HAS_FINDING;
 
 const HOUR_MS: u64 = 3_600_000;
 const EPISODES_MAX: usize = 32;
@@ -146,6 +147,12 @@ impl Monitor {
         }
     }
 
+    /// Whether a peer has announced that it is shutting down.
+    pub(crate) fn has_stopped(&self, node: NodeId) -> bool {
+        let machine = self.peers.get(&node).and_then(|history| history.machine.as_ref());
+        machine.is_some_and(|machine| machine.last_words == Some(LastWords::Stopped))
+    }
+
     /// Records whether the store is missing data. `boot` is the current boot number, which may have risen
     /// since the store opened.
     pub(crate) fn set_missing_data(&mut self, now: Now, lacks: bool, boot: Boot) {
@@ -194,11 +201,7 @@ impl Monitor {
         } else if at_ms > self.syncs.at_ms + SYNC_TTL_MS.max(self.syncs.mean_us / 500) {
             self.syncs.mean_us = 0;
         }
-        self.set(
-            now,
-            EpisodeKind::SlowDisk,
-            self.syncs.mean_us.min(self.syncs.mean_before_us) >= SLOW_SYNC_US,
-        );
+        self.judge_disk(now);
         self.set(now, EpisodeKind::RefusedWrites, store.refuses_writes.is_some());
         self.machine.is_disk_full =
             store.refuses_writes.is_some() && store.disk_free_bytes < self.machine.disk_free_bytes_min;
@@ -211,6 +214,15 @@ impl Monitor {
         }
         self.disk.retain(|reading| reading.at_ms + HOUR_MS > at_ms);
         self.episodes.retain(|episode| episode.until_ms.is_none_or(|until_ms| until_ms + HOUR_MS > at_ms));
+    }
+
+    fn judge_disk(&mut self, now: Now) {
+        let is_slow = self.syncs.mean_us.min(self.syncs.mean_before_us) >= SLOW_SYNC_US;
+        // A disk near the threshold keeps crossing it, so only the first episode within an hour is logged.
+        if is_slow && self.episodes.iter().all(|episode| episode.kind != EpisodeKind::SlowDisk) {
+            tracing::warn!(name: HAS_FINDING, sync_ms = self.syncs.mean_us / 1_000, "disk syncs are slow");
+        }
+        self.set(now, EpisodeKind::SlowDisk, is_slow);
     }
 
     fn observe_peers(&mut self, at_ms: u64, status: &NodeReport) {
