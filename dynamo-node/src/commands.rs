@@ -8,8 +8,9 @@ use sd_notify::NotifyState;
 use tokio::runtime::Builder;
 
 use crate::cli::{Cli, ConfigArgs, RunArgs};
-use crate::config::Config;
+use crate::config::{Config, Environment};
 use crate::context::RestartCheck;
+use crate::daemon::{peer_list, start_failure};
 use crate::fatal::{Exit, FatalError};
 use crate::host::data_disk;
 use crate::host::mounts::Mounts;
@@ -20,7 +21,7 @@ use crate::{Daemon, logging, systemd};
 
 /// Runs a node until a signal stops it.
 pub fn run(args: &RunArgs) -> Result<(), FatalError> {
-    let config = args.source.read()?;
+    let config = read_or_report(&args.source)?;
     logging::start(args.log_level.as_deref(), &config.log)?;
     for warning in config.environment.warning().into_iter().chain(config.memory_warning()) {
         tracing::warn!("{warning}");
@@ -45,8 +46,14 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
         let Some(started) = signals.unless_stopped(Box::pin(start(&config))).await else {
             return Ok(());
         };
+        if let Err(fatal) = &started {
+            start_failure::report(&config, fatal.clone().into()).await;
+        }
         let daemon = started?;
         data_disk::remember(&config, &Mounts::read());
+        let node = daemon.server.node;
+        let metadata = daemon.server.metadata.subscribe();
+        tokio::spawn(peer_list::maintain(config.tls.clone(), node, metadata));
         let check = RestartCheck(Box::new(move |loaded| preflight::check_restart(&config, loaded)));
         daemon.server.start_check.get_or_init(|| Arc::new(check.into()));
         // Created last, so that the file's presence means that the node is listening.
@@ -56,6 +63,14 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     // Do not join threads: they may block forever if the disk hangs or the store has failed.
     runtime.shutdown_background();
     result
+}
+
+fn read_or_report(source: &ConfigArgs) -> Result<Config, FatalError> {
+    source.read().map_err(FatalError::from).inspect_err(|fatal| {
+        if let Some(config) = Config::read_contacts(&source.config, &Environment::new(std::env::vars_os())) {
+            start_failure::report_blocking(&config, fatal.clone().into());
+        }
+    })
 }
 
 /// The disk is checked on another thread, so that a signal stops the node even if the disk hangs.

@@ -215,6 +215,25 @@ impl Config {
         Ok(config)
     }
 
+    /// Reads only what the node needs to contact its peers, from a configuration that is otherwise invalid.
+    pub(crate) fn read_contacts(path: &Path, environment: &Environment) -> Option<Self> {
+        // A pipe cannot be read a second time.
+        let text = if path.is_file() { files::read_text(path).ok()? } else { String::new() };
+        let lines = environment.variables.iter().filter_map(|variable| Self::checked_line(variable).ok());
+        let overrides: Vec<String> = lines.collect();
+        let (mut table, _) = DeTable::parse_recoverable(&text);
+        for line in &overrides {
+            environment::merge(table.get_mut(), DeTable::parse(line).ok()?.into_inner());
+        }
+        let all = std::mem::take(table.get_mut()).into_iter();
+        *table.get_mut() =
+            all.filter(|(key, _)| ["data_dir", "seeds", "tls"].contains(&&**key.get_ref())).collect();
+        let mut config = Self::deserialize(toml::de::Deserializer::from(table)).ok()?;
+        let document = Document::new(&text, path).with_environment(environment);
+        config.resolve_paths(&document, path.parent()?).ok()?;
+        Some(config)
+    }
+
     /// Parses and validates `text`. `path` is used in error messages and to resolve relative paths.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ConfigError> {
         Self::parse_with(text, path, None, Environment::default())

@@ -4,7 +4,7 @@
 //! events are unbounded, since each follows from an earlier action. Peer messages and client requests are
 //! bounded, which applies backpressure to their senders.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -18,6 +18,7 @@ use dynamo_transport::{Connection, Responder};
 use serde::Serialize;
 use shared::compat::ReplyFormat;
 use shared::id::NodeId;
+use shared::wire::checkup::StartFailure;
 use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::plan::Author;
 use shared::wire::protocol::{TooOld, encode_for};
@@ -55,6 +56,8 @@ pub(crate) enum NodeEvent {
     IncomingActive { node: NodeId, connection: Connection },
     /// A node was discovered at a seed address.
     SeedDiscovered { node: NodeId, address: SocketAddr },
+    /// A process of another node cannot start.
+    PeerCannotStart { node: NodeId, remote: IpAddr, failure: StartFailure },
     /// The advertised host name has a new address.
     Moved(SocketAddr),
     /// Messages from a peer, whose sender and recipient have been validated.

@@ -15,7 +15,7 @@ use tokio::task::spawn_blocking;
 use super::{PendingCommand, Turn};
 use crate::audit::{Auditor, Caller};
 use crate::context::ServerContext;
-use crate::inbox::ReportTo;
+use crate::inbox::{NodeEvent, ReportTo};
 use crate::observe::archiver::Archiver;
 use crate::observe::process;
 use crate::warnings;
@@ -64,7 +64,7 @@ fn read_audit(
     spawn_blocking(move || to.send(read(&auditor).map(Report::Audit).map_err(refused)));
 }
 
-/// Adds an event that a tool reports to the audit log.
+/// Records an event that a tool or another node reports.
 pub(super) async fn record(server: &ServerContext, from: &Connection, query: Query) -> QueryResult {
     match query {
         Query::BackupCompleted(record) => {
@@ -79,6 +79,13 @@ pub(super) async fn record(server: &ServerContext, from: &Connection, query: Que
             require_bucket(server, &resolve.bucket)?;
             let written = server.auditor.resolve_starting(&Caller::of(from), &resolve).await;
             written.map_err(|error| server.store_failed(&error))?;
+        }
+        Query::CannotStart(failure) => {
+            let node = from.identity().node.ok_or_else(unsupported)?;
+            let event =
+                NodeEvent::PeerCannotStart { node, remote: from.remote_addr().ip().to_canonical(), failure };
+            // Fails only if the runtime has exited.
+            _ = server.dispatcher.control.send(event);
         }
         _ => return Err(unsupported()),
     }

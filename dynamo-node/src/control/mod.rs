@@ -71,7 +71,7 @@ impl Call<'_> {
         let to = ReportTo(self.responder, format);
         match handler {
             QueryHandler::Connection => handlers::read(self.server, &query, to),
-            QueryHandler::Audited => to.send(handlers::record(self.server, self.connection, query).await),
+            QueryHandler::Record => to.send(handlers::record(self.server, self.connection, query).await),
             _ => return Some(NodeRequest::Query(query, to)),
         }
         None

@@ -12,6 +12,7 @@ pub(super) enum Roles {
     All,
     NotClient(&'static str),
     OnlyAdmin(&'static str),
+    OnlyNode(&'static str),
     AdminOrOperator(&'static str),
     AdminOrClient(&'static str),
 }
@@ -21,8 +22,8 @@ pub(super) enum Roles {
 pub(super) enum QueryHandler {
     /// The connection's task, so it works while the runtime is stalled.
     Connection,
-    /// The connection's task, which adds an entry to the audit log.
-    Audited,
+    /// The connection's task, which records an event. Those of tools go to the audit log.
+    Record,
     /// The daemon, whether or not the node is a member.
     Daemon,
     /// The daemon, unless the node has left the cluster.
@@ -43,8 +44,8 @@ pub(super) enum CommandHandler {
 }
 
 pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
-    use QueryHandler::{Audited, Connection, Core, Daemon, DaemonUntilLeft};
-    use Roles::{AdminOrClient, AdminOrOperator, All, NotClient, OnlyAdmin};
+    use QueryHandler::{Connection, Core, Daemon, DaemonUntilLeft, Record};
+    use Roles::{AdminOrClient, AdminOrOperator, All, NotClient, OnlyAdmin, OnlyNode};
     match query {
         Query::Whoami
         | Query::Map
@@ -73,9 +74,10 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         Query::Telemetry(_) => (NotClient("telemetry"), Daemon),
         Query::Warnings => (AdminOrOperator("the log"), Connection),
         Query::Audit { .. } | Query::AuditTail => (AdminOrOperator("the audit log"), Connection),
-        Query::BackupCompleted(_) => (AdminOrClient("recording a backup"), Audited),
-        Query::DeletionStarting(_) => (AdminOrClient("deleting keys"), Audited),
-        Query::ResolveStarting(_) => (AdminOrClient("resolving conflicts"), Audited),
+        Query::BackupCompleted(_) => (AdminOrClient("recording a backup"), Record),
+        Query::DeletionStarting(_) => (AdminOrClient("deleting keys"), Record),
+        Query::ResolveStarting(_) => (AdminOrClient("resolving conflicts"), Record),
+        Query::CannotStart(_) => (OnlyNode("reporting a failed start"), Record),
         // A removed node has not learned of later revocations, so as few certificates as possible can read its data.
         Query::StoredMap | Query::StoredRecords(_) => (OnlyAdmin("exporting a node's own store"), Core),
         // This includes `Status`, and a plan with a replication factor.
@@ -104,10 +106,12 @@ impl Roles {
             (Self::All, _)
             | (Self::NotClient(_), Role::Admin | Role::Operator | Role::Node)
             | (Self::OnlyAdmin(_), Role::Admin)
+            | (Self::OnlyNode(_), Role::Node)
             | (Self::AdminOrOperator(_), Role::Admin | Role::Operator)
             | (Self::AdminOrClient(_), Role::Admin | Role::Client) => return Ok(()),
             (Self::NotClient(action), _) => (action, "admin, operator or node"),
             (Self::OnlyAdmin(action), _) => (action, "admin"),
+            (Self::OnlyNode(action), _) => (action, "node"),
             (Self::AdminOrOperator(action), _) => (action, "admin or operator"),
             (Self::AdminOrClient(action), _) => (action, "admin or client"),
         };

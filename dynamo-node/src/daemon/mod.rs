@@ -2,6 +2,8 @@
 
 mod address;
 mod error;
+pub(crate) mod peer_list;
+pub(crate) mod start_failure;
 
 use std::collections::HashMap;
 use std::net::SocketAddr;

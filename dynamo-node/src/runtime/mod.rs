@@ -25,6 +25,7 @@ use dynamo_core::time;
 use dynamo_transport::Endpoint;
 use shared::error::Failure;
 use shared::id::NodeId;
+use shared::wire::checkup::StartFailure;
 use shared::wire::control::{Command, FromReport, Query};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::Author;
@@ -266,6 +267,13 @@ impl Runtime {
             NodeEvent::IncomingOpened(node) => self.peers.on_incoming_opened(node),
             NodeEvent::IncomingActive { node, connection } => self.peers.on_incoming_active(node, connection),
             NodeEvent::SeedDiscovered { node, address } => self.peers.on_discovered(node, address),
+            NodeEvent::PeerCannotStart { node, remote, failure } => {
+                let peer = self.name_of(node);
+                // Beside a running original, each refused start of a clone is new. `doctor` then reports the repeats.
+                if let Some(StartFailure { cause, .. }) = self.monitor.on_start_failure(now, node, failure) {
+                    tracing::warn!(%peer, %remote, cause, "peer cannot start");
+                }
+            }
             NodeEvent::Moved(address) => {
                 self.node.set_address(address);
                 self.peers.seeds.set_advertised(address);

@@ -6,6 +6,7 @@ use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::audit::{BulkResolve, MassDeletion};
+use shared::wire::checkup::StartFailure;
 use shared::wire::conflict::ConflictsAsked;
 use shared::wire::control::{Command, Query};
 use shared::wire::look::LookResult;
@@ -21,7 +22,7 @@ use shared::wire::{Plane, Protocol};
 use crate::fixture::{Fixture, name, node_subject};
 
 /// The permitted roles and the action, as a denial names them, with their queries.
-fn matrix() -> [(&'static str, &'static str, Vec<Query>); 10] {
+fn matrix() -> [(&'static str, &'static str, Vec<Query>); 11] {
     let plan = |replicas| Query::Plan(PlanQuery::new(Vec::new(), replicas));
     let open = vec![
         Query::Whoami,
@@ -73,6 +74,7 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 10] {
         ("admin or client", "recording a backup", vec![Query::BackupCompleted(BackupRecord::default())]),
         ("admin or client", "deleting keys", vec![Query::DeletionStarting(deletion)]),
         ("admin or client", "resolving conflicts", vec![Query::ResolveStarting(resolve)]),
+        ("node", "reporting a failed start", vec![Query::CannotStart(StartFailure::default())]),
     ]
 }
 

@@ -51,3 +51,21 @@ pub struct RepeatedWarning {
     /// The usual time between repeats.
     pub interval_ms: u64,
 }
+
+/// Why a node exits during its start, is still waiting, or may be killed before it serves.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StartFailure {
+    pub cause: String,
+    /// What to try.
+    pub hint: String,
+}
+
+/// A [`StartFailure`] that a peer has received.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReceivedStartFailure {
+    pub failure: StartFailure,
+    /// The time since it arrived.
+    pub age_ms: u64,
+}

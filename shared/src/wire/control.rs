@@ -11,7 +11,7 @@ use super::admin::{BucketExpects, Commit, Init, RevokedCertificate};
 use super::audit::{AuditLine, BulkResolve, MassDeletion};
 use super::background::BackgroundStatus;
 use super::balance::LoadReport;
-use super::checkup::{RepeatedWarning, StartCheck};
+use super::checkup::{RepeatedWarning, StartCheck, StartFailure};
 use super::clients::ClientsReport;
 use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
@@ -186,6 +186,9 @@ pub enum Query {
         #[serde(with = "MessageSince::<7>")]
         seconds: u32,
     },
+    /// Tells the node why the sender, another node, cannot start. The response is a [`Report::Recorded`].
+    #[doc(hidden)]
+    CannotStart(#[serde(with = "MessageSince::<7>")] StartFailure),
 }
 
 /// The result of a [`Query`].

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::checkup::ReceivedStartFailure;
 use super::protocol::InfoSince;
 use super::repair::{Comparison, Reaping};
 use super::status::{CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus, Whoami};
@@ -317,6 +318,10 @@ pub struct PeerLink {
     /// How long this node has held hints for the peer without a break, in milliseconds. A restart resets it.
     #[serde(default, with = "InfoSince::<5>")]
     pub hinted_ms: u64,
+    /// Why the peer cannot start, unless it has sent a message since it reported that.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<7>")]
+    pub start_failure: Option<Box<ReceivedStartFailure>>,
 }
 
 /// How a peer compares with the others of its site. All times are in milliseconds.
@@ -386,6 +391,7 @@ impl PeerLink {
             purge_blocker: None,
             queue: None,
             outlier: None,
+            start_failure: None,
         }
     }
 

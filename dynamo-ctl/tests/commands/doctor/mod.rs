@@ -17,6 +17,7 @@
 //! | `collections` | a set and a map reach their limits |
 //! | `self_reports` | operations fail, and one node lacks a port |
 //! | `checkup` | faults that only trying reveals |
+//! | `starting` | a node cannot start, or starts without DNS |
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `sites` | a site with local quorums is added, retired, cut off and destroyed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
@@ -40,6 +41,7 @@ mod quorums;
 mod replication;
 mod self_reports;
 mod sites;
+mod starting;
 mod storage;
 mod zones;
 

@@ -106,6 +106,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
         (node.peers[0].outlier, node.peers[0].remote_site, node.peers[0].hinted_ms) = (None, None, 0);
         (node.is_site_incomplete, node.diverged, config.local_quorums) = Default::default();
+        node.peers[0].start_failure = None;
         node.lacks_votes = false;
         node.is_suspended = false;
         node.awaited_after_loss = 0;

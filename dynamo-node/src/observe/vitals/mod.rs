@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use dynamo_core::durable::Recovery;
 use dynamo_core::time::Now;
 use shared::id::{Boot, NodeId};
+use shared::wire::checkup::{ReceivedStartFailure, StartFailure};
 use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::status::Liveness;
 use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals};
@@ -20,6 +21,9 @@ use crate::warnings::HAS_FINDING;
 
 const HOUR_MS: u64 = 3_600_000;
 const EPISODES_MAX: usize = 32;
+
+/// The longest cause or hint that is kept from a peer.
+const TEXT_BYTES_MAX: usize = 1024;
 
 /// The runtime wakes at least once a second, so a longer gap means that the process was paused.
 const PAUSE_THRESHOLD_MS: u64 = 1_500;
@@ -43,6 +47,8 @@ pub(crate) struct Monitor {
     /// The store's recovery outcome and boot number at open.
     opened: (Recovery, Boot),
     peers: BTreeMap<NodeId, PeerHistory>,
+    /// The last one of each peer, and when it arrived.
+    start_failures: BTreeMap<NodeId, (u64, StartFailure)>,
     episodes: VecDeque<Episode>,
     disk: VecDeque<DiskReading>,
     syncs: Syncs,
@@ -89,6 +95,7 @@ impl Monitor {
             sibling_scan: SiblingScan::default(),
             opened: (recovery, boot),
             peers: BTreeMap::new(),
+            start_failures: BTreeMap::new(),
             episodes: VecDeque::new(),
             disk: VecDeque::new(),
             syncs: Syncs::default(),
@@ -112,6 +119,28 @@ impl Monitor {
     pub(crate) fn on_metadata(&mut self, now: Now, is_member: impl Fn(NodeId) -> bool) {
         self.adopted_ms = ms(now);
         self.peers.retain(|&node, history| is_member(node) || history.heard_ms + HOUR_MS > ms(now));
+        self.start_failures.retain(|&node, _| is_member(node));
+    }
+
+    /// Records why a peer cannot start. Returns the failure, unless it repeats the current one.
+    pub(crate) fn on_start_failure(
+        &mut self,
+        now: Now,
+        node: NodeId,
+        mut failure: StartFailure,
+    ) -> Option<StartFailure> {
+        for text in [&mut failure.cause, &mut failure.hint] {
+            text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+        }
+        let is_new = self.start_failure(node).is_none_or(|(_, known)| *known != failure);
+        self.start_failures.insert(node, (ms(now), failure.clone()));
+        is_new.then_some(failure)
+    }
+
+    /// A later message shows that the peer has started after all.
+    fn start_failure(&self, node: NodeId) -> Option<&(u64, StartFailure)> {
+        let heard_ms = self.peers.get(&node).map_or(0, |history| history.heard_ms);
+        self.start_failures.get(&node).filter(|(at_ms, _)| *at_ms > heard_ms)
     }
 
     /// Records a message from a peer.
@@ -241,11 +270,17 @@ impl Monitor {
         }
     }
 
-    /// Adds a peer's outages to a report.
+    /// Adds a peer's outages to a report, and why it cannot start.
     pub(crate) fn describe_outages(&self, now: Now, link: &mut PeerLink) {
         if let Some(history) = self.peers.get(&link.node) {
             history.outages.describe(ms(now), wall_clock(now), link);
         }
+        link.start_failure = self.start_failure(link.node).map(|(at_ms, failure)| {
+            Box::new(ReceivedStartFailure {
+                failure: failure.clone(),
+                age_ms: ms(now).saturating_sub(*at_ms),
+            })
+        });
     }
 
     /// Builds the vitals to attach to `status`.

@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 
+use shared::wire::checkup::ReceivedStartFailure;
 use shared::wire::cluster::Status;
 use shared::wire::status::Liveness;
 use shared::wire::vitals::LastWords;
@@ -80,8 +81,11 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
         )
     });
     let last_words = known.machine.as_ref().and_then(|machine| machine.last_words.as_ref());
-    let is_down = last_words.is_some() || (!down.is_empty() && expired.is_none());
+    let received = snapshot.reports_of(node.node).filter_map(|(_, peer)| peer.start_failure.as_deref());
+    let start_failure = received.min_by_key(|received| received.age_ms);
+    let is_down = last_words.is_some() || start_failure.is_some() || (!down.is_empty() && expired.is_none());
     let what = match last_words {
+        _ if start_failure.is_some() => format!("{name} is down{since}: it cannot start"),
         Some(LastWords::Stopped) => format!("{name} is down{since}: it was shut down cleanly"),
         Some(LastWords::Failed(_)) => format!("{name} is down{since}: its store failed"),
         None if !is_down => format!("{name} has not responded{since}"),
@@ -91,6 +95,10 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
     let mut finding = Diagnosis::new(severity, Check::Down, what, command(format!("node show {name}")))
         .since(known.heard_ms);
     finding.relations.is_down = is_down;
+    if let Some(ReceivedStartFailure { failure, age_ms }) = start_failure {
+        finding.add_unique_evidence(&format!("{name} reported {} ago: {}", time(*age_ms), failure.cause));
+        finding.add_unique_evidence(&failure.hint);
+    }
     if !down.is_empty() {
         finding = finding.with_evidence(format!("reported down by {}", abbreviate(&down)));
     }
@@ -115,6 +123,7 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
         _ if known.machine.as_ref().is_some_and(remedy::is_container) => {
             "start its container, and check its log and network if that does not help; if its volume is lost, use `node replace`"
         }
+        _ if start_failure.is_some() => "fix that cause on its host, then start it unless its service does",
         Some(_) => "restart it, and check its log if that fails; if its disk is lost, use `node replace`",
         None => {
             "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`; if it stays down while running, check that firewalls and routes pass its UDP port"
