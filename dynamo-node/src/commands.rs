@@ -53,8 +53,12 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
         data_disk::remember(&config, &Mounts::read());
         let node = daemon.server.node;
         let metadata = daemon.server.metadata.subscribe();
-        tokio::spawn(peer_list::maintain(config.tls.clone(), node, metadata));
-        let check = RestartCheck(Box::new(move |loaded| preflight::check_restart(&config, loaded)));
+        tokio::spawn(peer_list::maintain(config.tls.clone(), node, metadata.clone()));
+        let check = RestartCheck(Box::new(move |loaded| {
+            let recorded =
+                metadata.borrow().as_ref().and_then(|it| Some(it.state.members.get(&node)?.address));
+            preflight::check_restart(&config, loaded, recorded)
+        }));
         daemon.server.start_check.get_or_init(|| Arc::new(check.into()));
         // Created last, so that the file's presence means that the node is listening.
         let _pid_file = pid_file.as_deref().map(PidFile::claim).transpose()?;

@@ -42,7 +42,8 @@ pub struct Config {
     #[serde(default = "default_listen")]
     pub listen: SocketAddr,
     /// Address advertised to peers and clients: an IP address or a host name, with an optional port (by
-    /// default that of `listen`). A name is resolved at startup, which waits until it resolves. `--advertise` overrides it.
+    /// default that of `listen`). If a name does not resolve at startup, a member uses its recorded address, provided
+    /// that this machine still has it. Otherwise the node waits. `--advertise` overrides the setting.
     ///
     /// Default: `listen`. Required if `listen` is a wildcard address (`0.0.0.0` or `[::]`).
     #[serde(default, skip_serializing_if = "Option::is_none")]

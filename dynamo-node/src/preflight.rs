@@ -15,7 +15,7 @@ use shared::wire::checkup::StartCheck;
 use shared::wire::node::{ConfigurationReport, Setting};
 
 use crate::config::Config;
-use crate::daemon::{StartError, advertised, credentials};
+use crate::daemon::{StartError, advertised, credentials, fallback};
 use crate::fatal::FatalError;
 use crate::gateway::GatewayTls;
 use crate::host::{data_disk, resources};
@@ -30,21 +30,26 @@ pub(crate) struct Checked {
     pub(crate) advertised: SocketAddr,
 }
 
-/// Fails with the same error as startup would.
+/// Fails with the same error as startup would, and if the advertised name does not resolve.
 pub(crate) fn check(config: &Config) -> Result<Checked, FatalError> {
     let (credentials, node) = credentials(&config.tls)?;
     check_with(config, credentials, node)
 }
 
-/// Checks the current files of this process, which was started with `running` and last read `loaded`.
-pub(crate) fn check_restart(running: &Config, loaded: &ConfigurationReport) -> StartCheck {
+/// Checks the current files of this process, which was started with `running` and last read `loaded`. `recorded`
+/// is its address in the cluster metadata.
+pub(crate) fn check_restart(
+    running: &Config,
+    loaded: &ConfigurationReport,
+    recorded: Option<SocketAddr>,
+) -> StartCheck {
     let config = if reload::is_rereadable(running) { reload::reread(running) } else { Ok(running.clone()) };
     let edited = config.as_ref().map(|config| edited(config, loaded)).unwrap_or_default();
     let own = running.gateway.addresses().chain(running.http.listen).chain([running.listen]);
     let own: Vec<u16> = own.map(|address| address.port()).collect();
     let checked = config.and_then(|config| {
         let (credentials, node) = credentials(&config.tls)?;
-        check_holding(&config, credentials, node, |address| own.contains(&address.port()))
+        check_holding(&config, credentials, node, recorded, |address| own.contains(&address.port()))
     });
     let (error, hint) = checked.err().map(|error| (error.cause, error.hint)).unzip();
     StartCheck {
@@ -83,7 +88,7 @@ pub(crate) fn check_with(
     node: NodeId,
 ) -> Result<Checked, FatalError> {
     let is_running = store::holder(&config.data_dir).is_some();
-    check_holding(config, credentials, node, |_| is_running)
+    check_holding(config, credentials, node, None, |_| is_running)
 }
 
 /// `is_own` tells whether the running node holds an address, which is then free after a restart.
@@ -91,10 +96,13 @@ fn check_holding(
     config: &Config,
     credentials: Credentials,
     node: NodeId,
+    recorded: Option<SocketAddr>,
     is_own: impl Fn(SocketAddr) -> bool,
 ) -> Result<Checked, FatalError> {
     let gateway = GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
-    let advertised = advertised(config.advertise.as_ref(), config.listen)?;
+    let name = config.advertise.as_ref();
+    let advertised = advertised(name, config.listen)
+        .or_else(|error| name.and_then(|name| fallback(name, config.listen, recorded)).ok_or(error))?;
     let is_free = |address, bound: io::Result<()>| match bound {
         Err(error) if is_own(address) && error.kind() == ErrorKind::AddrInUse => Ok(()),
         bound => bound,

@@ -28,6 +28,13 @@ impl Advertise {
         format!("{}:0", self.host).parse::<SocketAddr>().is_ok()
     }
 
+    /// Whether [`Self::resolve`] could return this address, and a node that listens on `listen` would receive there.
+    pub(crate) fn could_be(&self, address: SocketAddr, listen: SocketAddr) -> bool {
+        address.port() == self.port.unwrap_or(listen.port())
+            && (listen.ip().is_unspecified() || listen.ip() == address.ip())
+            && self.choose(&[address], listen).is_ok()
+    }
+
     fn choose(&self, found: &[SocketAddr], listen: SocketAddr) -> io::Result<SocketAddr> {
         let is_dual_stack = listen.is_ipv6() && listen.ip().is_unspecified();
         // Debian maps a machine's own name to 127.0.1.1, where every peer would dial itself.
@@ -130,6 +137,14 @@ mod tests {
         assert_eq!(name.choose(&found, any).unwrap(), found[3]);
         assert_eq!(name.choose(&found, found[2]).unwrap(), found[2]);
         assert!(name.choose(&found[..2], any).is_err());
+    }
+
+    #[test]
+    fn an_earlier_address_does_not_count_once_the_node_listens_elsewhere() {
+        let name: Advertise = "a.example".parse().unwrap();
+        let could_be = |listen: &str| name.could_be(([192, 0, 2, 1], 1).into(), listen.parse().unwrap());
+        assert!(could_be("0.0.0.0:1") && could_be("192.0.2.1:1"));
+        assert!(!could_be("0.0.0.0:2") && !could_be("192.0.2.2:1"));
     }
 
     proptest! {

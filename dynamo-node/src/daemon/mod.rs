@@ -24,7 +24,7 @@ use shared::wire::cluster::Program;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
-pub(crate) use self::address::advertised;
+pub(crate) use self::address::{advertised, fallback};
 use self::address::{await_advertised, follow};
 pub use self::error::{Fault, StartError};
 use crate::audit::Audit;
@@ -112,9 +112,17 @@ impl Daemon {
                 _ => error.into(),
             }
         })?;
-        let address = await_advertised(config.advertise.as_ref(), endpoint.local_addr()).await?;
         let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::up_to(config.threads()));
         let opened = open(&config, &identity, node, dispatcher.clone()).await?;
+        let state = opened.durable.persisted.as_ref().map(|persisted| &persisted.metadata.state);
+        let recorded = state.and_then(|state| Some(state.members.get(&node)?.address));
+        let address = await_advertised(&config, endpoint.local_addr(), recorded).await;
+        if let Some(old_address) = recorded
+            && old_address != address
+            && clone_check::answers_at(&endpoint, node, old_address).await
+        {
+            return Err(StartError::Cloned { name: identity.name, address: old_address });
+        }
         let me = NodeIdentity {
             cluster: identity.cluster,
             node,
@@ -123,13 +131,6 @@ impl Daemon {
             zone: config.zone.clone(),
             program: Program::this(),
         };
-        let state = opened.durable.persisted.as_ref().map(|persisted| &persisted.metadata.state);
-        if let Some(old_address) = state.and_then(|state| Some(state.members.get(&node)?.address))
-            && old_address != address
-            && clone_check::answers_at(&endpoint, node, old_address).await
-        {
-            return Err(StartError::Cloned { name: me.name, address: old_address });
-        }
         tracing::info!(
             name = %me.name, %node, cluster = %me.cluster, listen = %endpoint.local_addr(), advertise = %address,
             zone = %me.zone, boot = %opened.durable.boot, recovery = %opened.outcome(),
@@ -158,7 +159,8 @@ impl Daemon {
         let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
         tokio::spawn(expiry::watch(gateway.watch_tls(), Clock::system()));
         if let Some(name) = config.advertise {
-            tokio::spawn(follow(name, endpoint.local_addr(), address, server.dispatcher.control.clone()));
+            let events = server.dispatcher.control.clone();
+            tokio::spawn(follow(name, endpoint.local_addr(), address, events, Arc::clone(&server.failing)));
         }
         Ok(Self {
             gateway,
