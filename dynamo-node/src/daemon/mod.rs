@@ -117,11 +117,8 @@ impl Daemon {
         let state = opened.durable.persisted.as_ref().map(|persisted| &persisted.metadata.state);
         let recorded = state.and_then(|state| Some(state.members.get(&node)?.address));
         let address = await_advertised(&config, endpoint.local_addr(), recorded).await;
-        if let Some(old_address) = recorded
-            && old_address != address
-            && clone_check::answers_at(&endpoint, node, old_address).await
-        {
-            return Err(StartError::Cloned { name: identity.name, address: old_address });
+        if let Some(address) = clone_check::find_original(&endpoint, node, recorded, address).await {
+            return Err(StartError::Cloned { name: identity.name, address });
         }
         let me = NodeIdentity {
             cluster: identity.cluster,
