@@ -3,6 +3,7 @@
 mod address;
 mod error;
 pub(crate) mod peer_list;
+mod replay_memory;
 pub(crate) mod start_failure;
 
 use std::collections::HashMap;
@@ -290,6 +291,11 @@ async fn open(
     node: NodeId,
     dispatcher: Dispatcher,
 ) -> Result<Opened, StartError> {
+    let dir = config.data_dir.clone();
+    if let Some(shortage) = blocking(move || replay_memory::shortage(&dir, process::memory_limit()?)).await? {
+        tracing::warn!("{}; {}", shortage.cause, shortage.hint);
+        start_failure::report(config, shortage).await;
+    }
     let (dir, mut settings, cluster) = (config.data_dir.clone(), config.store.clone(), identity.cluster);
     settings.purge_interval_ms = config.core.reap_interval_ms;
     let complete = Box::new(move |completions| dispatcher.complete(completions));
