@@ -20,6 +20,8 @@
 //!
 //! The wire protocol is handled by `dynamo-client`.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod app;
 mod change;
 mod checkup;

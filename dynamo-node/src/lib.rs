@@ -27,6 +27,8 @@
 //! | `failing`, `warnings` | operations whose last attempt failed, and log messages that repeat |
 //! | `clocks`, `prometheus`, [`stderr`] | time, the metrics format and non-blocking output |
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod audit;
 mod bundle;
 mod certificate;

@@ -19,6 +19,8 @@
 //! | [`cli`] | the command line |
 //! | [`screen`], [`batch`] | the main loops of interactive and batch mode |
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod app;
 pub mod batch;
 pub mod cli;

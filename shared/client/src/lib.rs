@@ -65,6 +65,7 @@
 //! Items marked `#[doc(hidden)]`, here and in the re-exported [`shared`] and [`transport`], are not public API. They
 //! exist for Dynamo's own programs, and any release may change or remove them.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 #![warn(missing_docs)]
 
 pub mod acquaintances;

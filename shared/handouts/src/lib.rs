@@ -11,6 +11,8 @@
 //!
 //! Callers install the files, and supply dynamic candidates such as node names.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod complete;
 pub mod environment;
 mod inline;

@@ -10,6 +10,7 @@
 //! Payloads are opaque bytes; `shared::wire` and `dynamo-core` define the protocols. The transport never
 //! retries a request, because only the caller knows whether that is safe.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 #![warn(missing_docs)]
 
 mod congestion;

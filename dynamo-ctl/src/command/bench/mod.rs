@@ -181,7 +181,7 @@ impl Subcommand for Bench {
         }
         // Fail on unwritable output files before loading the cluster.
         if let Some(path) = &self.hdr {
-            fs::write(path, "").map_err(|error| Problem::file("write", path, &error))?;
+            write_report(path, "")?;
         }
         let recorder = Arc::new(Recorder::new(self.timeline.as_deref().map(Timeline::begin).transpose()?));
         let mut is_interrupted = false;
@@ -278,7 +278,7 @@ impl Bench {
     fn write_histogram(&self, measured: &Measurements) -> Result<(), Problem> {
         let Some(path) = &self.hdr else { return Ok(()) };
         let text = percentiles::text(&measured.all.histogram);
-        fs::write(path, text).map_err(|error| Problem::file("write", path, &error))
+        write_report(path, &text)
     }
 
     fn note_leftover_keys(&self, app: &mut App, load: &Load) {
@@ -532,4 +532,9 @@ impl Bench {
         let (keys, BenchHead { bucket, distribution, reads_percent, .. }) = (self.describe_keys(load), head);
         vec![format!("{keys} in {bucket}, {distribution}, {reads_percent}% reads"), how]
     }
+}
+
+#[expect(clippy::disallowed_methods, reason = "like a redirection: the path may be a pipe or a link")]
+fn write_report(path: &Path, text: &str) -> Result<(), Problem> {
+    fs::write(path, text).map_err(|error| Problem::file("write", path, &error))
 }

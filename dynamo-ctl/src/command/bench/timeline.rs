@@ -29,6 +29,7 @@ pub(super) struct Timeline {
 
 impl Timeline {
     /// Creates or truncates the file, and writes the header.
+    #[expect(clippy::disallowed_methods, reason = "like a redirection: the path may be a pipe or a link")]
     pub(super) fn begin(path: &Path) -> Result<Self, Problem> {
         let begun = File::create(path).and_then(|mut file| file.write_all(HEADER.as_bytes()).map(|()| file));
         let file = begun.map_err(|error| Problem::file("write", path, &error))?;
