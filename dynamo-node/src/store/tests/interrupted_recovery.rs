@@ -17,7 +17,7 @@ use super::crash_images::{Image, Stepper};
 use super::script::Script;
 use super::writing::persisted;
 use super::{Fixture, arc_of, ends, fresh_dir, open, row, unlimited};
-use crate::store::engine::manifest::{install, numbered};
+use crate::store::engine::manifest::{install, numbered, prune};
 use crate::store::format::layout::Space;
 
 /// Each has keys that no other has.
@@ -48,6 +48,8 @@ enum Damage {
     MissingPointer,
     TruncatedTable,
     TruncatedTableAndEmptyNextManifest,
+    /// The other table differs from its checksum, as it does once a block was patched.
+    TruncatedTableAndPatchedTable,
     OnlyManifestEmpty,
     MissingKeyspaceNames,
     UnreadableIndex,
@@ -56,13 +58,14 @@ enum Damage {
 }
 
 impl Damage {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 11] = [
         Self::EmptyNextManifest,
         Self::UnnamedNextManifest,
         Self::NamedEmptyManifest,
         Self::MissingPointer,
         Self::TruncatedTable,
         Self::TruncatedTableAndEmptyNextManifest,
+        Self::TruncatedTableAndPatchedTable,
         Self::OnlyManifestEmpty,
         Self::MissingKeyspaceNames,
         Self::UnreadableIndex,
@@ -71,7 +74,9 @@ impl Damage {
 
     fn lost(self) -> &'static [Part] {
         match self {
-            Self::TruncatedTable | Self::TruncatedTableAndEmptyNextManifest => &[Part::OldTable],
+            Self::TruncatedTable
+            | Self::TruncatedTableAndEmptyNextManifest
+            | Self::TruncatedTableAndPatchedTable => &[Part::OldTable],
             Self::OnlyManifestEmpty => &[Part::OldTable, Part::NewTable],
             Self::CorruptJournal => &[Part::JournalStart, Part::JournalEnd],
             _ => &[],
@@ -136,6 +141,14 @@ impl Damage {
             Self::TruncatedTableAndEmptyNextManifest => {
                 fs::write(old_table, "torn").unwrap();
                 fs::write(manifest(current + 1), "").unwrap();
+            }
+            Self::TruncatedTableAndPatchedTable => {
+                fs::write(old_table, "torn").unwrap();
+                let mut bytes = fs::read(manifest(current)).unwrap();
+                let (_, checksum) = prune(&bytes, |_| true).unwrap().tables.pop_last().unwrap();
+                let at = bytes.windows(16).position(|found| found == checksum.to_le_bytes()).unwrap();
+                bytes[at] ^= 1;
+                install(&objects, current, &bytes).unwrap();
             }
             Self::OnlyManifestEmpty => fs::write(manifest(current), "").unwrap(),
             Self::MissingKeyspaceNames => fs::remove_dir_all(db.join("keyspaces/0")).unwrap(),
@@ -217,6 +230,7 @@ survives_crashes! {
     a_missing_pointer_is_never_forgotten: MissingPointer,
     a_truncated_table_costs_no_other: TruncatedTable,
     a_truncated_table_beside_an_empty_manifest_costs_no_other: TruncatedTableAndEmptyNextManifest,
+    a_truncated_table_does_not_cost_a_patched_one: TruncatedTableAndPatchedTable,
     a_keyspace_without_a_manifest_is_replaced: OnlyManifestEmpty,
     missing_keyspace_names_lose_nothing: MissingKeyspaceNames,
     an_unreadable_index_keeps_the_node_state: UnreadableIndex,
