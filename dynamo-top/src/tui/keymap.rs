@@ -103,8 +103,7 @@ impl Keymap {
         here.chain(global.filter(|_| context != Context::Global)).map(|binding| binding.chord).collect()
     }
 
-    /// The footer hints and their click actions. Context-specific keys appear among the global ones, and help
-    /// is last.
+    /// The footer hints and their click actions. The other main views are first, and help is last.
     pub fn hints(&self, context: Context, glyphs: Glyphs) -> Vec<(Hint, Action)> {
         let here = self.bindings.iter().filter(|binding| binding.context == context);
         let wanted = here.map(|binding| binding.action).filter(|action| !action::AFTER.contains(action));

@@ -155,7 +155,8 @@ fn footer_shows_current_bindings() {
     let keymap = Keymap::parse("[everywhere]\nfreeze = 'p'\n").unwrap();
     let hints = keymap.hints(Context::Pane(Pane::Ring), Glyphs::Blocks);
     let shown: Vec<(&str, &str)> = hints.iter().map(|(hint, _)| (&*hint.key, &*hint.label)).collect();
-    assert_eq!(shown[..4], [(":", "cmd"), ("/", "filter"), ("s", "sort"), ("⏎", "detail")]);
+    assert_eq!(shown[..4], [("1", "overview"), ("3", "nodes"), ("4", "latency"), (":", "more")]);
+    assert!(shown.contains(&("/", "filter")) && shown.contains(&("⏎", "detail")));
     assert!(shown.contains(&("p", "freeze")) && shown.contains(&("h/l", "cursor")));
     assert!(shown.contains(&("←→", "rewind")));
     assert_eq!(shown.last(), Some(&("?", "help")));
