@@ -109,12 +109,13 @@ impl Theme {
     /// Monochrome relies on modifiers alone to distinguish roles.
     fn modifier(self, role: Role) -> Modifier {
         match (self.depth, role) {
-            (Depth::Mono, Role::Warn | Role::Accent) | (_, Role::Title | Role::Bad) => Modifier::BOLD,
+            (Depth::Mono, Role::Focus) => Modifier::BOLD | Modifier::UNDERLINED,
+            (Depth::Mono, Role::Warn | Role::Accent) | (_, Role::Title | Role::Bad | Role::Focus) => {
+                Modifier::BOLD
+            }
             // Use a colour instead: some terminals make dim text invisible on a light background.
             (Depth::Indexed | Depth::Truecolor, Role::Dim | Role::Gap) => Modifier::empty(),
             (_, Role::Dim | Role::Gap) => Modifier::DIM,
-            (Depth::Mono, Role::Focus) => Modifier::BOLD | Modifier::UNDERLINED,
-            (_, Role::Focus) => Modifier::BOLD,
             (_, Role::Selected) => Modifier::REVERSED,
             _ => Modifier::empty(),
         }
