@@ -1,5 +1,5 @@
 //! Shrinks a recording so that it can be built in. It rounds histograms, keeps only the hottest keys, samples
-//! ring and cluster views every few seconds, and keeps stored sizes once per node. Events and their times are
+//! cluster views every few seconds, and keeps stored sizes once per node. Events and their times are
 //! unchanged.
 //!
 //! ```console
@@ -60,9 +60,7 @@ fn main() -> Result<(), Failure> {
 /// The kind and minimum interval of a response that is thinned out across all nodes.
 fn min_interval_ms(report: &Report) -> Option<(&'static str, u64)> {
     Some(match report {
-        Report::Ring(_) => ("ring", 6_000),
         Report::Cluster(_) => ("cluster", 1_500),
-        Report::Map(_) => ("map", 15_000),
         Report::Repair(_) => ("repair", 6_000),
         _ => return None,
     })
