@@ -14,7 +14,7 @@ pub const LOOP_DELAY: Duration = Duration::from_secs(8);
 /// One of the recordings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Demo {
-    /// A node joins, a key becomes hot, another node crashes and recovers
+    /// A node joins, keys become hot, another node crashes and recovers
     Tour,
     /// A node is killed and restarted
     Killed,
@@ -41,9 +41,7 @@ pub enum Demo {
 impl Demo {
     pub fn open(self) -> Result<Replay, ReplayError> {
         let packed: &[u8] = match self {
-            Self::Tour => {
-                return Replay::read(Path::new("demo"), include_bytes!("../../demo/tour.jsonl").as_slice());
-            }
+            Self::Tour => include_bytes!("../../demo/tour.jsonl.gz"),
             Self::Killed => include_bytes!("../../demo/killed.jsonl.gz"),
             Self::Frozen => include_bytes!("../../demo/frozen.jsonl.gz"),
             Self::Cut => include_bytes!("../../demo/cut.jsonl.gz"),

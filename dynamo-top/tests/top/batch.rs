@@ -63,9 +63,10 @@ fn the_maintenance_pane_keeps_its_released_names_in_json_and_csv() {
 
 #[test]
 fn an_old_recording_says_which_panes_it_lacks() {
+    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/top/recordings/protocol-1.jsonl.gz");
     for pane in [Pane::Clients, Pane::Buckets, Pane::Slowlog, Pane::NodeDetail, Pane::LargestKeys] {
         let mut top = std::process::Command::new(env!("CARGO_BIN_EXE_dynamo-top"));
-        top.env_clear().args(["--demo", "--batch", "-n", "1", "--pane", pane.name()]);
+        top.env_clear().args(["--replay", recording, "--batch", "-n", "1", "--pane", pane.name()]);
         let text = String::from_utf8(top.output().unwrap().stdout).unwrap();
         assert!(text.contains("no data: not in the recording"), "{text}");
     }

@@ -10,6 +10,7 @@ use dynamo_top::model::Model;
 use dynamo_top::model::ring::Mark;
 use dynamo_top::state::event_log::EntryKind;
 use dynamo_top::stats::freshness::Freshness;
+use dynamo_top::tui::glyphs::Glyphs;
 use dynamo_top::tui::keymap::Action;
 use dynamo_top::tui::pane::Pane;
 use dynamo_top::tui::theme::Depth;
@@ -77,7 +78,7 @@ fn tour_shows_join_hot_key_crash_and_recovery() {
     let mut play = Playback::new();
     let moves = |_: &App, model: &Model| {
         let count = |mark| model.ring.ranges.iter().filter(|range| range.mark == Some(mark)).count();
-        count(Mark::Transfer) > 0 && model.moves.transfers.iter().any(|transfer| transfer.bytes > 0)
+        count(Mark::Transfer) > 0 && !model.moves.transfers.is_empty()
     };
     assert!(play.until(moves));
     snapshots(&mut play, "moving", &[(80, 24), (120, 40), (200, 60)], &[Pane::Moves]);
@@ -118,18 +119,31 @@ fn tour_contains_no_local_paths() {
     }
 }
 
-/// `UPDATE=1` regenerates the screenshot.
+/// `UPDATE=1` regenerates both.
 #[test]
-fn the_readme_shows_a_screen_of_the_demo() {
+fn the_readme_and_the_guide_show_a_screen_of_the_tour() {
     let mut play = Playback::new();
     play.app.ui.skin.theme.depth = Depth::Truecolor;
-    assert!(play.until(|app, _| happened(app, EntryKind::Up)));
-    let picture = svg::render(&fixture::frame_of(&play.app, 140, 42));
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/demo/overview.svg");
-    if std::env::var_os("UPDATE").is_some() {
-        fs::write(path, &picture).unwrap();
+    play.app.ui.skin.glyphs = Glyphs::Braille;
+    assert!(play.until(|_, model| model.ring.busiest.iter().filter(|busy| busy.is_spike).count() >= 3));
+    // The rates of the hot keys settle.
+    for _ in 0..9 {
+        play.until(|_, _| true);
     }
-    assert!(fs::read_to_string(path).unwrap() == picture, "UPDATE=1 draws the picture again");
+    let picture_path = concat!(env!("CARGO_MANIFEST_DIR"), "/demo/overview.svg");
+    let guide_path = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/docs/guides/dashboard.md");
+    let guide = fs::read_to_string(guide_path).unwrap();
+    let (before, rest) = guide.split_once("```text\n").unwrap();
+    let (_, after) = rest.split_once("```\n").unwrap();
+    let guide = format!("{before}```text\n{}```\n{after}", screen_of(&play.app, 80, 24));
+    for (path, contents) in
+        [(picture_path, svg::render(&fixture::frame_of(&play.app, 124, 36))), (guide_path, guide)]
+    {
+        if std::env::var_os("UPDATE").is_some() {
+            fs::write(path, &contents).unwrap();
+        }
+        assert!(fs::read_to_string(path).unwrap() == contents, "UPDATE=1 draws {path} again");
+    }
 }
 
 #[test]

@@ -156,7 +156,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "--demo",
-                "Plays a built-in recording of a real three-node cluster under load: a node joins, a key becomes hot, and a node crashes and recovers. With a name, plays one of ten incidents instead.",
+                "Plays a built-in recording of a real four-node cluster under load: a node joins, three keys become hot, and a node crashes and recovers. With a name, plays one of ten incidents instead.",
             ),
             (
                 "truncated files",

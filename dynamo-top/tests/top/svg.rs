@@ -1,11 +1,14 @@
-//! Converts a frame to SVG. Blocks are rectangles and every word has a fixed extent, so the grid holds in any font.
+//! Converts a frame to SVG. Blocks, lines and braille dots are shapes, and every word has a fixed extent, so the grid holds in any font.
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
 
 /// The size of a cell in pixels.
-const WIDTH: usize = 9;
-const HEIGHT: usize = 18;
+const WIDTH: usize = 10;
+const HEIGHT: usize = 20;
+
+/// The column and row of each bit of a braille character.
+const DOTS: [(usize, usize); 8] = [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (1, 2), (0, 3), (1, 3)];
 
 const BACKGROUND: &str = "#14161b";
 const FOREGROUND: &str = "#d8dee9";
@@ -15,7 +18,7 @@ pub(crate) fn render(frame: &Buffer) -> String {
     let (width, height) = ((columns + 2) * WIDTH, (usize::from(frame.area.height) + 1) * HEIGHT);
     let mut lines = vec![
         format!(
-            r#"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-size="15" font-family="DejaVu Sans Mono,Menlo,Consolas,monospace" shape-rendering="crispEdges">"#
+            r#"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-size="16" font-family="DejaVu Sans Mono,Menlo,Consolas,monospace">"#
         ),
         format!(r#"<rect width="{width}" height="{height}" fill="{BACKGROUND}"/>"#),
     ];
@@ -43,9 +46,37 @@ fn element(run: &[Cell], x: usize, y: usize) -> String {
     } else {
         (String::new(), colour.as_str())
     };
+    let stroke = |path: String, attributes: &str| {
+        format!(r#"<path d="{path}" fill="none" stroke="{colour}"{attributes}/>"#)
+    };
+    let centre = x + WIDTH / 2;
+    let middle = y + HEIGHT / 2;
+    let corner = |from_y: usize, to_x: usize| {
+        stroke(format!("M{centre} {from_y}Q{centre} {middle} {to_x} {middle}"), "")
+    };
     match cell.symbol().chars().next().unwrap() {
         ' ' => backdrop,
-        '─' => block(HEIGHT / 2, width, 1, ""),
+        '─' => stroke(format!("M{x} {middle}h{width}"), ""),
+        '━' => block(HEIGHT / 2 - 2, width, 4, ""),
+        '╍' => stroke(format!("M{x} {middle}h{width}"), r#" stroke-width="4" stroke-dasharray="4 1""#),
+        '│' => {
+            (centre..x + width).step_by(WIDTH).map(|x| stroke(format!("M{x} {y}v{HEIGHT}"), "")).collect()
+        }
+        '╭' => corner(y + HEIGHT, x + WIDTH),
+        '╮' => corner(y + HEIGHT, x),
+        '╰' => corner(y, x + WIDTH),
+        '╯' => corner(y, x),
+        pattern @ '⠁'..='⣿' => {
+            let lit = (0..).zip(DOTS).filter(|(bit, _)| u32::from(pattern) >> bit & 1 == 1);
+            let dots = |x| {
+                lit.clone()
+                    .map(move |(_, (column, row))| format!("M{} {}h0", x + 2 + 5 * column, y + 2 + 5 * row))
+            };
+            stroke(
+                (x..x + width).step_by(WIDTH).flat_map(dots).collect(),
+                r#" stroke-width="4" stroke-linecap="round""#,
+            )
+        }
         shade @ '░'..='▓' => {
             block(0, width, HEIGHT, &format!(r#" opacity=".{}""#, 4 + 2 * ('░'..shade).count()))
         }
@@ -53,14 +84,13 @@ fn element(run: &[Cell], x: usize, y: usize) -> String {
             let height = HEIGHT * ('▁'..=bar).count() / 8;
             block(HEIGHT - height, width, height, "")
         }
-        bar @ '▉'..='▏' => block(0, width * (bar..='▏').count() / 8, HEIGHT, ""),
         _ => {
             let text =
                 run.iter().map(Cell::symbol).collect::<String>().replace('&', "&amp;").replace('<', "&lt;");
             let bold = if cell.modifier.contains(Modifier::BOLD) { r#" font-weight="bold""# } else { "" };
             format!(
                 r#"{backdrop}<text x="{x}" y="{}" textLength="{width}" fill="{ink}"{bold}>{text}</text>"#,
-                y + 14
+                y + 15
             )
         }
     }
