@@ -21,6 +21,7 @@ pub(crate) fn problems(config: &Config) -> Vec<HostProblem> {
     let throttled = throttled_percent(Path::new("/"), || std::thread::sleep(THROTTLE_SAMPLE));
     let swapped =
         process::swapped_bytes().filter(|&bytes| is_deployed && Some(4 * bytes) > process::resident_bytes());
+    let memory_warning = if is_deployed { config.current_memory_warning() } else { None };
     let found = [
         Mounts::read().kind_of(&config.data_dir).and_then(storage).filter(|_| is_deployed),
         throttled.filter(|&percent| percent >= 50).map(|percent| {
@@ -30,7 +31,7 @@ pub(crate) fn problems(config: &Config) -> Vec<HostProblem> {
         swapped.map(|bytes| {
             problem("is being swapped out", format!("{} MiB are in swap: add memory, or lower cache_bytes", bytes >> 20))
         }),
-        config.current_memory_warning().filter(|_| is_deployed).map(|warning| problem("has too little memory for its settings", warning)),
+        memory_warning.map(|warning| problem("has too little memory for its settings", warning)),
     ];
     found.into_iter().flatten().collect()
 }

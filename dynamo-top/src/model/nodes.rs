@@ -270,7 +270,9 @@ impl NodeRow {
             row.disk_read_bytes_per_s = process.disk_read_bytes;
             row.disk_write_bytes_per_s = process.disk_write_bytes;
         }
-        if let Some(service) = scene.service(address).filter(|_| sample.is_some()) {
+        if sample.is_some()
+            && let Some(service) = scene.service(address)
+        {
             let is_recent = service.calm_ms.is_some_and(|calm_ms| calm_ms < CALM_MS);
             row.is_slow |= is_recent && service.stalls > 0 && service.has_clients();
             let rejected = per_second(scene.rates.rejected.get(&address).copied().unwrap_or(0), 1_000);

@@ -39,7 +39,9 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     ranked.sort_by_key(|finding| finding.severity == Severity::Note);
     let mut left = banner;
     let mut shown = 0;
-    while let Some(finding) = ranked.get(shown).filter(|_| !left.is_empty()) {
+    while !left.is_empty()
+        && let Some(finding) = ranked.get(shown)
+    {
         shown += 1;
         left = draw_in_banner(canvas, left, finding, findings.len() - shown);
     }

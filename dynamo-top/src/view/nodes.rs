@@ -48,7 +48,7 @@ const WAITED_ON_FACTOR: f64 = 1.5;
 /// Draws the full-screen pane: the table, the selected node's details, and what else fits.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let model = canvas.model;
-    let selected = selected(model, canvas.ui).filter(|_| area.height >= 16);
+    let selected = if area.height >= 16 { selected(model, canvas.ui) } else { None };
     let (upper, lower) = split(area, area.height - selected.map_or(0, |_| DETAIL_HEIGHT));
     let (table, mut spare) = split(upper, rows(model.nodes.rows.len().max(1) + 1).saturating_add(FRAME_ROWS));
     section(canvas, table, &[]);

@@ -71,7 +71,8 @@ pub(super) fn run_on_simulated_disk(test: &str, lab: &Path, files: &[(&str, &str
 #[test]
 fn writes_acknowledged_after_a_failed_sync_survive_power_loss() {
     let (dir, lab) = (fresh_dir(), fresh_dir());
-    let (library, disk) = (preloaded_library("disk", lab.path()), lab.path().join("disk"));
+    let library = preloaded_library("disk", lab.path());
+    let disk = lab.path().join("disk");
     assert_eq!(run_child(dir.path(), 1, &library, &disk, 12), Some(5), "the store gives up");
     assert_eq!(run_child(dir.path(), 2, &library, &disk, 0), Some(0), "and goes on after a start");
 
