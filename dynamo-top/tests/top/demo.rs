@@ -78,7 +78,7 @@ fn tour_shows_join_hot_key_crash_and_recovery() {
     let mut play = Playback::new();
     let moves = |_: &App, model: &Model| {
         let count = |mark| model.ring.ranges.iter().filter(|range| range.mark == Some(mark)).count();
-        count(Mark::Transfer) > 0 && !model.moves.transfers.is_empty()
+        count(Mark::Transfer) > 0 && model.moves.transfers.iter().any(|transfer| transfer.bytes > 0)
     };
     assert!(play.until(moves));
     snapshots(&mut play, "moving", &[(80, 24), (120, 40), (200, 60)], &[Pane::Moves]);
