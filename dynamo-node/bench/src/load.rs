@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -20,6 +20,9 @@ use crate::workload::{Cell, Operation, Worker};
 
 /// An operation that takes longer has failed.
 const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A request that takes longer is part of a stall.
+pub(crate) const SLOW: Duration = Duration::from_millis(50);
 
 const WARM_UP_MAX: Duration = Duration::from_millis(500);
 
@@ -42,12 +45,24 @@ pub(crate) struct OperationStats {
     pub(crate) puts: u64,
     /// The latencies after the warm-up, including those of failures. [`Self::add`] sorts them.
     pub(crate) latencies: Vec<Duration>,
+    /// The same, separately.
+    pub(crate) get_latencies: Vec<Duration>,
+    pub(crate) put_latencies: Vec<Duration>,
+    pub(crate) slow: Vec<SlowRequest>,
     /// Failures after the warm-up.
     pub(crate) failed: usize,
     /// Compare-and-swap conflicts after the warm-up.
     pub(crate) conflicts: u64,
     /// The message of the first failure.
     pub(crate) first_error: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SlowRequest {
+    /// By the system's clock, so that it compares with the times of other processes.
+    pub(crate) due: SystemTime,
+    pub(crate) latency: Duration,
+    pub(crate) is_get: bool,
 }
 
 /// When the operations of a turn begin.
@@ -83,11 +98,14 @@ pub(crate) async fn run(
 ) -> Result<Turn, BoxError> {
     let values = Values::new(usize::try_from(cell.value_bytes)?);
     let sessions = system.take_sessions(cell.in_flight).await?;
-    let (before, schedule) = (system.cost(), Arc::new(Schedule::new(Instant::now(), duration, rate)));
+    let before = system.cost();
+    let schedule = Arc::new(Schedule::new(Instant::now(), duration, rate));
     let workers = (0..).zip(sessions).map(|(number, session)| {
         tokio::spawn(work(session, Worker::new(cell, turn, number), values.clone(), Arc::clone(&schedule)))
     });
-    let (mut done, mut sessions, mut successes) = (OperationStats::default(), Vec::new(), Vec::new());
+    let mut done = OperationStats::default();
+    let mut sessions = Vec::new();
+    let mut successes = Vec::new();
     for (session, stats) in try_join_all(workers).await? {
         sessions.push(session);
         successes.push(stats.successes());
@@ -109,7 +127,8 @@ async fn work(
         if due > Instant::now() {
             sleep_until(due).await;
         }
-        let (operation, is_measured) = (worker.next(), due >= schedule.from);
+        let operation = worker.next();
+        let is_measured = due >= schedule.from;
         let value = values.get((schedule.to - due).subsec_nanos() as usize);
         let error = loop {
             if schedule.to.elapsed() > TIMEOUT {
@@ -124,12 +143,13 @@ async fn work(
                 Err(_) => break Some(format!("no answer within {TIMEOUT:?}")),
             }
         };
+        let is_get = matches!(operation, Operation::Get { .. });
         if error.is_none() {
             done.operations += 1;
-            done.puts += u64::from(!matches!(operation, Operation::Get { .. }));
+            done.puts += u64::from(!is_get);
         }
         if is_measured {
-            done.latencies.push(due.elapsed());
+            done.record(due.elapsed(), is_get);
             done.failed += usize::from(error.is_some());
             done.first_error = done.first_error.or(error);
         }
@@ -138,6 +158,16 @@ async fn work(
 }
 
 impl OperationStats {
+    /// Notes the latency of an operation that has just ended.
+    fn record(&mut self, latency: Duration, is_get: bool) {
+        self.latencies.push(latency);
+        let of_kind = if is_get { &mut self.get_latencies } else { &mut self.put_latencies };
+        of_kind.push(latency);
+        if latency > SLOW {
+            self.slow.push(SlowRequest { due: SystemTime::now() - latency, latency, is_get });
+        }
+    }
+
     /// Successes after the warm-up.
     pub(crate) fn successes(&self) -> usize {
         self.latencies.len() - self.failed
@@ -145,19 +175,39 @@ impl OperationStats {
 
     /// The latency at this quantile, in milliseconds.
     pub(crate) fn ms_at(&self, per_mille: usize) -> f64 {
-        let latency = self.latencies.get(self.latencies.len() * per_mille / 1000);
-        latency.map_or(f64::NAN, |latency| latency.as_secs_f64() * 1000.0)
+        ms_at(&self.latencies, per_mille)
+    }
+
+    pub(crate) fn get_ms_at(&self, per_mille: usize) -> f64 {
+        ms_at(&self.get_latencies, per_mille)
+    }
+
+    pub(crate) fn put_ms_at(&self, per_mille: usize) -> f64 {
+        ms_at(&self.put_latencies, per_mille)
     }
 
     pub(crate) fn add(&mut self, other: Self) {
-        self.latencies.extend(other.latencies);
-        self.latencies.sort();
+        for (all, more) in [
+            (&mut self.latencies, other.latencies),
+            (&mut self.get_latencies, other.get_latencies),
+            (&mut self.put_latencies, other.put_latencies),
+        ] {
+            all.extend(more);
+            all.sort();
+        }
+        self.slow.extend(other.slow);
         self.operations += other.operations;
         self.puts += other.puts;
         self.failed += other.failed;
         self.conflicts += other.conflicts;
         self.first_error = self.first_error.take().or(other.first_error);
     }
+}
+
+/// At 1,000, the longest.
+fn ms_at(sorted: &[Duration], per_mille: usize) -> f64 {
+    let latency = sorted.get(sorted.len() * per_mille / 1000).or(sorted.last());
+    latency.map_or(f64::NAN, |latency| latency.as_secs_f64() * 1000.0)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Measures the cost of puts and gets, and compares it with etcd, Redis or another build.
+//! Measures the cost of puts and gets, and compares it with etcd, Redis, Cassandra or another build.
 //!
 //! ```console
 //! $ cargo build --release -p dynamo-node -p dynamo-ctl -p dynamo-bench && target/release/dynamo-bench
@@ -35,6 +35,7 @@ mod wide_area;
 mod workload;
 mod ycsb;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
@@ -66,9 +67,10 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Measure YCSB's mixes A and B beside etcd and Redis, with values of 1 KiB and 64 independent clients. Needs cc.
+    /// Measure YCSB's mixes A and B beside etcd, Redis and Cassandra, with values of 1 KiB and 64 clients. Needs cc.
     ///
-    /// Prints throughput, CPU and disk writes including compaction, and latency at fixed rates.
+    /// Prints throughput, CPU and disk writes including compaction, and the latency of reads and writes at fixed
+    /// rates. Stalls of over 50 ms are compared with a separate process that syncs to the same disk.
     Ycsb(ycsb::Options),
     /// Print the CPU per operation of one dynamo-node divided by that of another, over several runs.
     Compare(compare::Options),
@@ -99,6 +101,9 @@ enum Command {
     /// the healthy nodes, and the Rust client chooses among all. Updates are DEL, INCR, HSET and SET NX, and count from 5 s
     /// into the fault. The Rust client is the one in this program, whatever --programs says.
     Faults(faults::Options),
+    /// The process that `ycsb` starts as a control.
+    #[command(name = ycsb::control::SUBCOMMAND, hide = true)]
+    Control { file: PathBuf },
 }
 
 fn main() -> ExitCode {
@@ -113,6 +118,7 @@ fn main() -> ExitCode {
         Some(Command::Growth(options)) => run(growth::measure(&options)),
         Some(Command::Store(options)) => run(store::measure(&options)),
         Some(Command::Faults(options)) => run(faults::measure(&options)),
+        Some(Command::Control { file }) => ycsb::control::run(&file),
         None => run(rounds::measure(&cli.options)),
     };
     match ended {
@@ -127,8 +133,8 @@ fn main() -> ExitCode {
 fn run(measurement: impl Future<Output = Result<(), BoxError>>) -> Result<(), BoxError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
-        let (mut interrupt, mut terminate) =
-            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let mut interrupt = signal(SignalKind::interrupt())?;
+        let mut terminate = signal(SignalKind::terminate())?;
         tokio::select! {
             ended = measurement => ended,
             // Dropping the measurement stops its servers and removes their directory.

@@ -13,7 +13,8 @@ fn the_store_runs_all_workloads() {
     bench.args(["--system", "dynamo", "--rounds", "1", "--duration", "3s", "--in-flight", "2"]);
     bench.arg("--programs").arg(programs.parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
     let rows: Vec<&str> = stdout.lines().filter(|line| line.starts_with("| this store ")).collect();
     assert_eq!(rows.len(), 14, "one for each workload: {stdout}");
@@ -27,16 +28,20 @@ fn the_store_runs_all_workloads() {
 fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args("ycsb --only-dynamo --keys 200 --rounds 1 --duration 1s --chart".split(' '));
+    bench.args(
+        "ycsb --only-dynamo --keys 200 --rounds 1 --duration 1s --latency-duration 1s --chart".split(' '),
+    );
     bench.arg(lab.path().join("chart.svg"));
     bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && !stderr.contains("found nothing"), "{stderr}\n{stdout}");
     let chart = std::fs::read_to_string(lab.path().join("chart.svg")).unwrap();
     for name in ["Dynamo, Rust client", "Dynamo, Redis port"] {
         assert!(stdout.contains(&format!("| {name} | 95% |")) && chart.contains(name), "{stdout}");
     }
+    assert!(stdout.contains("| get p50, ms |") && stdout.contains("| control's sync |"), "{stdout}");
 }
 
 #[test]
@@ -49,7 +54,8 @@ fn the_wide_area_run_fills_its_three_tables() {
     bench.args(["--settle", "100ms"]);
     bench.arg("--programs").arg(programs[0].parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
     for (start, rows) in [("| QUIC |", 3), ("| HTTP |", 3), ("| Redis |", 3), ("| `dynamo-ctl backup", 2)] {
         assert_eq!(stdout.lines().filter(|line| line.starts_with(start)).count(), rows, "{stdout}");
@@ -71,8 +77,8 @@ fn the_store_scenarios_fill_their_tables() {
         bench.args(line.split(' '));
         bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
         let output = bench.output().unwrap();
-        let (stdout, stderr) =
-            (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
         assert!(rows.iter().all(|row| stdout.contains(row)), "{stdout}");
     }
@@ -86,7 +92,8 @@ fn a_fault_and_a_burst_account_for_every_request() {
     bench.args("faults --fault delay --burst simultaneous --duration 6s --warm-up 1s".split(' '));
     bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{stderr}\n{stdout}");
     for client in ["Redis", "Rust"] {
         for counts in ["GET | 240 | 0", "SET | 240", "updates | 40"] {
@@ -104,7 +111,8 @@ fn no_request_fails_while_a_site_is_retired_or_added_and_a_cut_loses_nothing() {
     bench.args("sites --partitions 16 --duration 2s --rate 3".split(' '));
     bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{stderr}\n{stdout}");
     for phase in ["two sites", "retiring a site", "one site", "adding a site"] {
         let rows = stdout.lines().filter(|line| line.starts_with(&format!("| {phase} |")));

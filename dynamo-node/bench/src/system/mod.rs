@@ -1,5 +1,7 @@
 //! The three-node clusters under test, and their clients.
 
+#[cfg(feature = "cassandra")]
+mod cassandra;
 pub(crate) mod dev;
 mod dynamo;
 mod etcd;
@@ -7,7 +9,7 @@ pub(crate) mod http;
 pub(crate) mod process;
 mod protobuf;
 pub(crate) mod redis;
-mod servers;
+pub(crate) mod servers;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -34,6 +36,24 @@ const PRELOAD_WORKERS: u32 = 64;
 /// The size of initial values that are only ever overwritten.
 const PLACEHOLDER_BYTES: usize = 16;
 
+/// When Cassandra syncs its commit log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum CommitLog {
+    /// Before it acknowledges a write, like Dynamo.
+    Batch,
+    /// Every 10 s, which is its default.
+    Periodic,
+}
+
+impl CommitLog {
+    pub(crate) fn system_name(self) -> &'static str {
+        match self {
+            Self::Batch => "Cassandra, syncing",
+            Self::Periodic => "Cassandra, default",
+        }
+    }
+}
+
 /// Three servers, and connections to them.
 pub(crate) struct System {
     pub(crate) name: String,
@@ -52,6 +72,8 @@ enum Connections {
     Unshared(dynamo::Connections),
     Etcd(etcd::Connections),
     Redis(redis::Connections),
+    #[cfg(feature = "cassandra")]
+    Cassandra(cassandra::Driver),
 }
 
 /// One worker's connection and client state.
@@ -59,6 +81,8 @@ pub(crate) enum WorkerSession {
     Dynamo(dynamo::WorkerSession),
     Etcd(etcd::WorkerSession),
     Redis(redis::WorkerSession),
+    #[cfg(feature = "cassandra")]
+    Cassandra(cassandra::Driver),
 }
 
 impl System {
@@ -88,9 +112,26 @@ impl System {
         })
     }
 
+    #[cfg(feature = "cassandra")]
+    pub(crate) async fn cassandra(
+        jars: &Path,
+        commit_log: CommitLog,
+        directory: &Path,
+    ) -> Result<Self, BoxError> {
+        Ok(Self::new(commit_log.system_name(), cassandra::start(jars, commit_log, directory).await?))
+    }
+
+    #[cfg(not(feature = "cassandra"))]
+    pub(crate) fn cassandra(_: &Path, _: CommitLog, _: &Path) -> std::future::Ready<Result<Self, BoxError>> {
+        std::future::ready(Err(
+            "this build has no driver for Cassandra; build it with `--features cassandra`".into(),
+        ))
+    }
+
     /// One interface of a running cluster, which has to outlive it.
     pub(crate) async fn attach(kind: SystemKind, cluster: &DevCluster) -> Result<Self, BoxError> {
-        let (mut servers, mut addresses) = (Servers::default(), Vec::new());
+        let mut servers = Servers::default();
+        let mut addresses = Vec::new();
         for node in 1..=cluster.profile.addresses.len() {
             servers.processes.push(cluster.pid(node)?);
             if kind == SystemKind::Resp {
@@ -109,7 +150,8 @@ impl System {
     }
 
     fn new(name: &str, (servers, connections): (Servers, Connections)) -> Self {
-        let (sessions, filled) = (Vec::new(), BTreeSet::new());
+        let sessions = Vec::new();
+        let filled = BTreeSet::new();
         Self { name: name.to_owned(), servers, connections, sessions, filled, overwritten: 0 }
     }
 
@@ -130,6 +172,22 @@ impl System {
 
     pub(crate) fn processes(&self) -> &[u32] {
         &self.servers.processes
+    }
+
+    /// Connects all later sessions to the other servers, and returns the last one's process.
+    #[cfg_attr(
+        not(feature = "cassandra"),
+        expect(clippy::unused_async, reason = "only that driver connects here")
+    )]
+    pub(crate) async fn avoid_last_server(&mut self) -> Result<u32, BoxError> {
+        self.sessions.clear();
+        match &mut self.connections {
+            Connections::Redis(connections) if !connections.needs_wait => _ = connections.addresses.pop(),
+            #[cfg(feature = "cassandra")]
+            Connections::Cassandra(driver) => *driver = driver.without_last_node().await?,
+            _ => return Err(format!("{} chooses its own servers", self.name).into()),
+        }
+        self.processes().last().copied().ok_or_else(|| "there is no server".into())
     }
 
     /// Loads the data that a cell needs.
@@ -187,9 +245,11 @@ impl System {
         value_bytes: usize,
         operations: impl Fn(u32) -> Vec<Operation>,
     ) -> Result<(), BoxError> {
-        let (mut busy, values) = (Vec::new(), Values::new(value_bytes));
+        let mut busy = Vec::new();
+        let values = Values::new(value_bytes);
         for (worker, mut session) in (0..).zip(self.take_sessions(workers).await?) {
-            let (values, operations) = (values.clone(), operations(worker));
+            let values = values.clone();
+            let operations = operations(worker);
             busy.push(tokio::spawn(async move {
                 for (number, operation) in (worker as usize..).step_by(workers as usize).zip(operations) {
                     session.execute(&operation, &values.get(number)).await?;
@@ -232,6 +292,8 @@ impl Connections {
             }
             Self::Etcd(connections) => connections.session(worker).await.map(WorkerSession::Etcd),
             Self::Redis(connections) => connections.session(worker).await.map(WorkerSession::Redis),
+            #[cfg(feature = "cassandra")]
+            Self::Cassandra(driver) => Ok(WorkerSession::Cassandra(driver.clone())),
         }
     }
 }
@@ -243,6 +305,8 @@ impl WorkerSession {
             Self::Dynamo(session) => session.put_all(pairs).await,
             Self::Etcd(session) => session.put_all(pairs).await,
             Self::Redis(session) => session.put_all(pairs).await,
+            #[cfg(feature = "cassandra")]
+            Self::Cassandra(driver) => driver.put_all(pairs).await,
         }
     }
 
@@ -273,6 +337,12 @@ impl WorkerSession {
             (Operation::Put { key, .. }, Self::Redis(session)) => {
                 return session.put(key, value).await.map(|()| true);
             }
+            #[cfg(feature = "cassandra")]
+            (Operation::Put { key, .. }, Self::Cassandra(driver)) => {
+                return driver.put(key, value).await.map(|()| true);
+            }
+            #[cfg(feature = "cassandra")]
+            (Operation::Get { key, .. }, Self::Cassandra(driver)) => driver.get(key).await?,
             (Operation::Get { key, usage }, Self::Dynamo(session)) => session.get(key, *usage).await?,
             (Operation::Get { key, .. }, Self::Etcd(session)) => session.get(key).await?,
             (Operation::Get { key, .. }, Self::Redis(session)) => session.get(key).await?,

@@ -92,6 +92,6 @@ impl Drop for Process {
     }
 }
 
-pub(super) fn signal(pid: u32, signal: Signal) -> Result<(), BoxError> {
+pub(crate) fn signal(pid: u32, signal: Signal) -> Result<(), BoxError> {
     Ok(kill_process(Pid::from_raw(i32::try_from(pid)?).ok_or("invalid pid")?, signal)?)
 }

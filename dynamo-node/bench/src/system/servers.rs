@@ -42,7 +42,7 @@ impl Drop for Servers {
 pub(crate) struct Frozen(Option<u32>);
 
 impl Frozen {
-    pub(super) fn new(process: Option<u32>) -> Self {
+    pub(crate) fn new(process: Option<u32>) -> Self {
         Self(process.filter(|&pid| signal(pid, Signal::STOP).is_ok()))
     }
 }

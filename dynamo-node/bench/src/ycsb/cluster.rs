@@ -6,16 +6,21 @@ use std::time::{Duration, Instant};
 
 use dynamo_testkit::machine::Machine;
 use futures_util::future::try_join_all;
+use rustix::process::Signal;
 
+use super::control::Control;
 use super::figures::Sample;
 use super::threads::{ThreadUsage, Threads};
-use super::{CLIENTS, NODES, Options, VALUE_BYTES};
+use super::{CLIENTS, DYNAMO, MIXES, NODES, Options, VALUE_BYTES, stalls};
 use crate::cost::Cost;
 use crate::data::Values;
+use crate::load::OperationStats;
 use crate::options::SystemKind;
-use crate::report::{mib, print_error, ratio, rounded, row, warn_of_failures};
+use crate::report::{BEFORE, mib, print_error, print_line, ratio, rounded, row, warn_of_failures};
 use crate::scenario::rig::Rig;
 use crate::system::System;
+use crate::system::process::signal;
+use crate::system::servers::Frozen;
 use crate::workload::{Cell, Mix, Workload, ycsb_key, zipf};
 use crate::{BoxError, load};
 
@@ -27,18 +32,36 @@ const RETRIES: u32 = 60;
 
 pub(super) const INTERFACES: [(&str, SystemKind); 2] =
     [("Rust client", SystemKind::Unshared), ("Redis port", SystemKind::Resp)];
-pub(super) const LOAD_HEADINGS: [&str; 7] = [
-    "",
-    "writes",
-    "seconds",
-    "CPU each, us",
-    "written per value byte and replica",
-    "flushes per node",
-    "compacted per node",
-];
+
+/// The length of the unmeasured turn that fills the caches, and has each Rust client connect to every node.
+const WARM_UP_MAX: Duration = Duration::from_secs(4);
+
+/// Cassandra is warm once its last few turns together are less than 3% faster than as many before.
+const LEVEL_TURNS: usize = 3;
+const LEVEL_GAIN: f64 = 1.03;
+
+/// A replica fails under load, this long after the turn has begun.
+const FAULT_DELAY: Duration = Duration::from_secs(1);
+const FAULT_DURATION: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Dynamo,
+    /// Another build of Dynamo.
+    Before,
+    Cassandra,
+    Other,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fault {
+    Paused,
+    Killed,
+}
 
 pub(super) struct Cluster {
-    pub(super) name: String,
+    name: String,
+    pub(super) kind: Kind,
     pub(super) interfaces: Vec<System>,
     processes: Vec<u32>,
     threads: Threads,
@@ -48,8 +71,9 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
-    pub(super) fn of(system: System) -> Self {
+    pub(super) fn of(system: System, kind: Kind) -> Self {
         Self {
+            kind,
             name: system.name.clone(),
             processes: system.processes().to_vec(),
             interfaces: vec![system],
@@ -59,7 +83,8 @@ impl Cluster {
         }
     }
 
-    pub(super) async fn dynamo(name: &str, programs: &Path, options: &Options) -> Result<Self, BoxError> {
+    pub(super) async fn dynamo(kind: Kind, programs: &Path, options: &Options) -> Result<Self, BoxError> {
+        let name = if kind == Kind::Before { BEFORE } else { DYNAMO };
         let mut rig = Rig::of_build(programs, &options.locations, NODES.into(), PARTITIONS).await?;
         rig.settings.clear();
         for node in 1..=NODES.into() {
@@ -72,7 +97,7 @@ impl Cluster {
             system.name = format!("{name}, {interface}");
             Ok::<_, BoxError>(system)
         };
-        let mut cluster = Self::of(attach(INTERFACES[0]).await?);
+        let mut cluster = Self::of(attach(INTERFACES[0]).await?, kind);
         cluster.interfaces.push(attach(INTERFACES[1]).await?);
         Ok(Self {
             name: name.to_owned(),
@@ -98,7 +123,8 @@ impl Cluster {
     /// Writes in batches, waits for the servers to settle, and prints a row.
     async fn write_all(&mut self, what: &str, count: u32, key: impl Fn(u32) -> u32) -> Result<(), BoxError> {
         let system = self.interfaces.first_mut().ok_or("the cluster has no interface")?;
-        let (began, before) = (Instant::now(), system.cost());
+        let began = Instant::now();
+        let before = system.cost();
         let (written, mut threads) = self.threads.during(write_batches(system, count, key)).await;
         written?;
         threads.add(self.settle().await);
@@ -115,6 +141,31 @@ impl Cluster {
         Ok(())
     }
 
+    pub(super) async fn warm_up(&mut self, options: &Options) -> Result<(), BoxError> {
+        let mixes = MIXES.map(|get_percent| Mix { get_percent, keys: options.keys });
+        if self.kind != Kind::Cassandra {
+            for interface in 0..self.interfaces.len() {
+                self.turn(interface, mixes[0], options.duration.min(WARM_UP_MAX), None).await?;
+            }
+            return Ok(());
+        }
+        // The JVM compiles its code for minutes.
+        for mix in mixes {
+            let mut rates = Vec::new();
+            while !is_level(&rates) {
+                rates.push(self.turn(0, mix, options.duration, None).await?.figures().per_second);
+            }
+            let rates: Vec<_> = rates.into_iter().map(rounded).collect();
+            print_line(&format!(
+                "\n{} warmed up with {}% gets: {}",
+                self.name,
+                mix.get_percent,
+                rates.join(", ")
+            ));
+        }
+        Ok(())
+    }
+
     async fn settle(&mut self) -> ThreadUsage {
         self.threads.during(Cost::when_idle(|| Cost::of(&self.processes), Duration::MAX)).await.1
     }
@@ -128,30 +179,88 @@ impl Cluster {
         rate: Option<u32>,
     ) -> Result<Sample, BoxError> {
         let system = self.interfaces.get_mut(interface).ok_or("there is no such interface")?;
-        let cell =
-            Cell { workload: Workload::Ycsb(mix), value_bytes: VALUE_BYTES.into(), in_flight: CLIENTS };
         // Each turn draws other keys, or the caches would hold them all.
         self.turns += 1;
         let (turn, mut threads) =
-            self.threads.during(load::run(system, cell, self.turns, duration, rate)).await;
-        let (mut turn, ended) = (turn?, system.cost());
+            self.threads.during(load::run(system, cell(mix), self.turns, duration, rate)).await;
+        let mut turn = turn?;
+        let ended = system.cost();
         warn_of_failures(&system.name, &turn.done);
         threads.add(self.settle().await);
         let later = Cost::of(&self.processes).since(ended);
         turn.used.cpu += later.cpu;
         turn.used.written_bytes += later.written_bytes;
-        Ok(Sample { turn, threads, turns: Vec::new() })
+        Ok(Sample { turn, threads, ..Sample::default() })
     }
+
+    /// Runs a turn at a fixed rate beside a control in `directory`, and finds its stalls.
+    pub(super) async fn latency_turn(
+        &mut self,
+        interface: usize,
+        mix: Mix,
+        duration: Duration,
+        rate: u32,
+        directory: &Path,
+    ) -> Result<Sample, BoxError> {
+        let control = Control::start(directory)?;
+        self.threads.activities = Some(Vec::new());
+        let mut sample = self.turn(interface, mix, duration, Some(rate)).await?;
+        let activities = self.threads.activities.take().unwrap_or_default();
+        let slow = std::mem::take(&mut sample.turn.done.slow);
+        sample.stalls = stalls::find(slow, &control.finish()?, &activities);
+        Ok(sample)
+    }
+
+    /// Pauses a replica in one turn, and kills it in the next. Clients use the other nodes, through the last interface.
+    pub(super) async fn fail_replica(
+        &mut self,
+        mix: Mix,
+        rate: u32,
+    ) -> Result<Vec<((Fault, String), OperationStats)>, BoxError> {
+        let interface = self.interfaces.len().saturating_sub(1);
+        let replica =
+            self.interfaces.last_mut().ok_or("the cluster has no interface")?.avoid_last_server().await?;
+        let mut results = Vec::new();
+        for fault in [Fault::Paused, Fault::Killed] {
+            // The new connections warm up, or the replica receives its hints.
+            self.turn(interface, mix, 2 * FAULT_DURATION, Some(rate)).await?;
+            let system = self.interfaces.last_mut().ok_or("the cluster has no interface")?;
+            let fail = async {
+                tokio::time::sleep(FAULT_DELAY).await;
+                match fault {
+                    Fault::Paused => Ok(Some(Frozen::new(Some(replica)))),
+                    Fault::Killed => signal(replica, Signal::KILL).map(|()| None),
+                }
+            };
+            self.turns += 1;
+            let load = load::run(system, cell(mix), self.turns, FAULT_DELAY + FAULT_DURATION, Some(rate));
+            let (turn, _frozen) = tokio::try_join!(load, fail)?;
+            warn_of_failures(&system.name, &turn.done);
+            results.push(((fault, system.name.clone()), turn.done));
+        }
+        Ok(results)
+    }
+}
+
+fn cell(mix: Mix) -> Cell {
+    Cell { workload: Workload::Ycsb(mix), value_bytes: VALUE_BYTES.into(), in_flight: CLIENTS }
+}
+
+fn is_level(rates: &[f64]) -> bool {
+    let mut sums = rates.rchunks_exact(LEVEL_TURNS).map(|turns| turns.iter().sum::<f64>());
+    sums.next().zip(sums.next()).is_some_and(|(last, before)| last <= before * LEVEL_GAIN)
 }
 
 /// Retries, because servers refuse writes while their background work lags.
 async fn write_batches(system: &mut System, count: u32, key: impl Fn(u32) -> u32) -> Result<(), BoxError> {
-    let (mut sessions, values) = (system.take_sessions(LOADERS).await?, Values::new(VALUE_BYTES.into()));
-    let (pair, name) = (&|number| (ycsb_key(key(number)), values.get(number as usize)), &system.name);
+    let mut sessions = system.take_sessions(LOADERS).await?;
+    let values = Values::new(VALUE_BYTES.into());
+    let pair = &|number| (ycsb_key(key(number)), values.get(number as usize));
+    let name = &system.name;
     let loaders = sessions.iter_mut().enumerate().map(|(loader, session)| async move {
         for first in (0..count).step_by(BATCH).skip(loader).step_by(LOADERS as usize) {
-            let (batch, mut retries): (Vec<_>, _) =
-                ((first..count).take(BATCH).map(pair).collect(), 0..RETRIES);
+            let batch: Vec<_> = (first..count).take(BATCH).map(pair).collect();
+            let mut retries = 0..RETRIES;
             while let Err(error) = session.put_all(&batch).await {
                 retries.next().ok_or_else(|| format!("{name} cannot be loaded: {error}"))?;
                 print_error(&format!("{name}: retrying: {error}"));
@@ -162,4 +271,16 @@ async fn write_batches(system: &mut System, count: u32, key: impl Fn(u32) -> u32
     });
     // The sessions are not reused, because a client that was refused holds back for a while.
     try_join_all(loaders).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_slow_turn_does_not_end_the_warm_up() {
+        let rates =
+            [500.0, 900.0, 1500.0, 1400.0, 2500.0, 3000.0, 3100.0, 3000.0, 2900.0, 3100.0, 3000.0, 3050.0];
+        assert_eq!((0..=rates.len()).find(|&turns| is_level(&rates[..turns])), Some(11));
+    }
 }

@@ -1,5 +1,6 @@
 //! The figures of a turn, and their median and range over several.
 
+use super::stalls::Stall;
 use super::threads::ThreadUsage;
 use super::{NODES, VALUE_BYTES};
 use crate::load::Turn;
@@ -10,6 +11,8 @@ pub(super) struct Sample {
     pub(super) turn: Turn,
     pub(super) threads: ThreadUsage,
     pub(super) turns: Vec<Figures>,
+    /// Only at a fixed rate.
+    pub(super) stalls: Vec<Stall>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -28,7 +31,8 @@ pub(super) struct Figures {
 impl Sample {
     pub(super) fn add(&mut self, other: Self) {
         self.turns.push(other.figures());
-        let Self { turn, threads, .. } = other;
+        let Self { turn, threads, stalls, .. } = other;
+        self.stalls.extend(stalls);
         self.threads.add(threads);
         self.turn.done.add(turn.done);
         self.turn.took += turn.took;
@@ -41,14 +45,16 @@ impl Sample {
     pub(super) fn spread(&self, figure: impl Fn(&Figures) -> f64) -> [f64; 3] {
         let mut values: Vec<_> = self.turns.iter().map(figure).collect();
         values.sort_by(f64::total_cmp);
-        let (last, at) = (values.len().saturating_sub(1), |at| values.get(at).copied().unwrap_or(f64::NAN));
+        let last = values.len().saturating_sub(1);
+        let at = |at| values.get(at).copied().unwrap_or(f64::NAN);
         [at(0), f64::midpoint(at(last / 2), at(last.div_ceil(2))), at(last)]
     }
 
     #[expect(clippy::cast_precision_loss, reason = "the results are rounded")]
     pub(super) fn figures(&self) -> Figures {
         let Self { turn: Turn { done, took, used, .. }, threads, .. } = self;
-        let (operations, puts) = (done.operations as f64, done.puts as f64);
+        let operations = done.operations as f64;
+        let puts = done.puts as f64;
         Figures {
             per_second: done.successes() as f64 / took.as_secs_f64(),
             cpu_us: used.cpu.as_secs_f64() * 1e6 / operations,

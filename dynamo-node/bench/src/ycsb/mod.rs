@@ -1,28 +1,31 @@
 //! `dynamo-bench ycsb`: YCSB's mixes A and B on large stores, at saturation and at fixed rates.
 //!
 //! Each cluster is loaded once, and Dynamo's two interfaces share its keys. Systems take turns, and each settles before
-//! the next begins.
+//! the next begins. Cassandra's second configuration follows alone, because two of its clusters need too much memory.
 
 mod chart;
 mod cluster;
+pub(crate) mod control;
 mod figures;
+mod stalls;
 mod summary;
 mod threads;
 
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
 
-use self::cluster::{Cluster, LOAD_HEADINGS};
+use self::cluster::{Cluster, Fault, Kind};
 use self::figures::Sample;
 use crate::BoxError;
+use crate::load::OperationStats;
 use crate::options::{Locations, SystemKind, count, turn};
-use crate::report::{BEFORE, begin_table, machine, print_line};
-use crate::system::{ETCD, System};
+use crate::report::{BEFORE, machine, print_line};
+use crate::system::{CommitLog, ETCD, System};
 use crate::workload::Mix;
 
 const DYNAMO: &str = "Dynamo";
@@ -30,13 +33,12 @@ const NODES: u8 = 3;
 const CLIENTS: u32 = 64;
 const VALUE_BYTES: u16 = 1024;
 
-/// The percentage of gets in mixes A and B.
+/// The percentage of gets in mixes A and B. Latency is measured with the first.
 const MIXES: [u8; 2] = [50, 95];
 
-/// The chart's loads besides a half, as multiples of etcd's rate.
-const CHART_LOADS: [f64; 5] = [0.25, 0.75, 1.25, 2.0, 3.0];
-
-const FIXED_RATE_TURN: Duration = Duration::from_secs(4);
+/// The loads of the latency table and of the chart's other points, as multiples of etcd's rate.
+const TABLE_LOAD: f64 = 0.5;
+const CHART_LOADS: [f64; 2] = [0.8, 1.5];
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -49,6 +51,11 @@ pub(crate) struct Options {
     /// A directory with another dynamo-node and dynamo-ctl to compare with.
     #[arg(long, value_name = "DIR")]
     before: Option<PathBuf>,
+    /// Include Cassandra 5 from this installation or directory of jars, and pause and kill a replica of it and of Dynamo.
+    ///
+    /// Needs Java 17, 12 GiB of memory, and a build with `--features cassandra`.
+    #[arg(long, value_name = "DIR", conflicts_with = "only_dynamo")]
+    cassandra: Option<PathBuf>,
     /// Skip etcd and Redis, and without --chart also the fixed rates.
     #[arg(long)]
     only_dynamo: bool,
@@ -58,94 +65,144 @@ pub(crate) struct Options {
     /// Measure mix A at further rates, and draw latency against load in this SVG file.
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,
-    /// Number of turns at saturation, and at half of etcd's rate.
+    /// Number of turns at saturation.
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = count())]
     rounds: u32,
     /// The length of a turn at saturation. Together, the turns should include compactions.
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = turn)]
     duration: Duration,
+    /// The length of the turn at each fixed rate. A shorter one misses flushes, compactions and deletions.
+    #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = turn)]
+    latency_duration: Duration,
     #[command(flatten)]
     locations: Locations,
 }
 
-struct Run {
-    keys: u32,
-    clusters: Vec<Cluster>,
+struct Run<'a> {
+    options: &'a Options,
+    directory: &'a Path,
+    /// The interfaces of all clusters so far.
+    names: Vec<String>,
     /// By percentage of gets, fixed rate and interface name.
     samples: BTreeMap<(u8, Option<u32>, String), Sample>,
+    faults: BTreeMap<(Fault, String), OperationStats>,
+    /// The rate that all loads are multiples of.
+    base_rate: Option<f64>,
 }
 
 pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
     // A bad path should not cost a whole run.
     let create = |path: &PathBuf| File::create(path).map_err(|error| format!("{}: {error}", path.display()));
     let chart = options.chart.as_ref().map(create).transpose()?;
-    let (directory, programs) = (options.locations.scratch()?, options.locations.programs()?);
+    let directory = options.locations.scratch()?;
     let emulated =
         options.processors.map(|count| format!("; Dynamo's nodes see {count}")).unwrap_or_default();
     print_line(&format!("{}{emulated}; {} keys of 1 KiB, {CLIENTS} clients", machine(), options.keys));
 
-    // Must be dropped before their directory.
-    let mut run = Run { keys: options.keys, clusters: Vec::new(), samples: BTreeMap::new() };
-    run.clusters.push(Cluster::dynamo(DYNAMO, &programs, options).await?);
-    if let Some(before) = &options.before {
-        run.clusters.push(Cluster::dynamo(BEFORE, before, options).await?);
-    }
-    for kind in [SystemKind::Etcd, SystemKind::Redis].into_iter().filter(|_| !options.only_dynamo) {
-        run.clusters.extend(System::start(kind, &programs, directory.path()).await?.map(Cluster::of));
-    }
-    begin_table("Loading, until the servers have settled", &LOAD_HEADINGS);
-    for cluster in &mut run.clusters {
-        cluster.load(options.keys, options.overwrites.unwrap_or(options.keys / 2)).await?;
-    }
-
-    let short = options.duration.min(FIXED_RATE_TURN);
-    // A turn that is not measured fills the caches, and has each Rust client connect to every node.
-    for cluster in &mut run.clusters {
-        for interface in 0..cluster.interfaces.len() {
-            cluster.turn(interface, Mix { get_percent: MIXES[0], keys: options.keys }, short, None).await?;
-        }
-    }
-    summary::begin_turns();
-    for gets in MIXES {
-        run.rounds(options.rounds, gets, options.duration, None).await?;
-    }
-    for gets in MIXES.into_iter().filter(|_| !options.only_dynamo || chart.is_some()) {
-        run.rounds(options.rounds, gets, short, Some(run.rate(gets, 0.5))).await?;
-    }
-    for load in CHART_LOADS.into_iter().filter(|_| chart.is_some()) {
-        run.rounds(1, MIXES[0], short, Some(run.rate(MIXES[0], load))).await?;
+    let mut run = Run {
+        options,
+        directory: directory.path(),
+        names: Vec::new(),
+        samples: BTreeMap::new(),
+        faults: BTreeMap::new(),
+        base_rate: None,
+    };
+    run.measure(start_clusters(options, directory.path()).await?).await?;
+    if let Some(jars) = &options.cassandra {
+        let system = System::cassandra(jars, CommitLog::Periodic, directory.path()).await?;
+        run.measure(vec![Cluster::of(system, Kind::Cassandra)]).await?;
     }
     summary::print(&run);
-    chart.map_or(Ok(()), |mut file| Ok(file.write_all(chart::svg(&run.curves(MIXES[0])).as_bytes())?))
+    chart.map_or(Ok(()), |mut file| Ok(file.write_all(chart::svg(&run.curves()).as_bytes())?))
 }
 
-impl Run {
+async fn start_clusters(options: &Options, directory: &Path) -> Result<Vec<Cluster>, BoxError> {
+    let programs = options.locations.programs()?;
+    let mut clusters = vec![Cluster::dynamo(Kind::Dynamo, &programs, options).await?];
+    if let Some(before) = &options.before {
+        clusters.push(Cluster::dynamo(Kind::Before, before, options).await?);
+    }
+    if !options.only_dynamo {
+        for kind in [SystemKind::Etcd, SystemKind::Redis] {
+            let system = System::start(kind, &programs, directory).await?;
+            clusters.extend(system.map(|system| Cluster::of(system, Kind::Other)));
+        }
+    }
+    if let Some(jars) = &options.cassandra {
+        clusters
+            .push(Cluster::of(System::cassandra(jars, CommitLog::Batch, directory).await?, Kind::Cassandra));
+    }
+    Ok(clusters)
+}
+
+impl Run<'_> {
+    /// Takes these clusters through all turns, and stops them.
+    async fn measure(&mut self, mut clusters: Vec<Cluster>) -> Result<(), BoxError> {
+        let options = self.options;
+        let interfaces = clusters.iter().flat_map(|cluster| &cluster.interfaces);
+        self.names.extend(interfaces.map(|system| system.name.clone()));
+        summary::begin_loading();
+        for cluster in &mut clusters {
+            cluster.load(options.keys, options.overwrites.unwrap_or(options.keys / 2)).await?;
+        }
+        for cluster in &mut clusters {
+            cluster.warm_up(options).await?;
+        }
+        summary::begin_turns();
+        for gets in MIXES {
+            self.rounds(&mut clusters, options.rounds, gets, None).await?;
+        }
+        self.base_rate = self.base_rate.or_else(|| self.etcd_or_slowest_rate());
+        if !options.only_dynamo || options.chart.is_some() {
+            self.rounds(&mut clusters, 1, MIXES[0], Some(self.rate(TABLE_LOAD))).await?;
+        }
+        clusters.retain(|cluster| cluster.kind != Kind::Before);
+        if options.chart.is_some() {
+            for load in CHART_LOADS {
+                self.rounds(&mut clusters, 1, MIXES[0], Some(self.rate(load))).await?;
+            }
+        }
+        if options.cassandra.is_some() {
+            clusters.retain(|cluster| cluster.kind != Kind::Other);
+            for cluster in &mut clusters {
+                let mix = Mix { get_percent: MIXES[0], keys: options.keys };
+                self.faults.extend(cluster.fail_replica(mix, self.rate(TABLE_LOAD)).await?);
+            }
+        }
+        Ok(())
+    }
+
     async fn rounds(
         &mut self,
+        clusters: &mut [Cluster],
         rounds: u32,
         gets: u8,
-        duration: Duration,
         rate: Option<u32>,
     ) -> Result<(), BoxError> {
         let mut order = Vec::new();
-        for (at, cluster) in self.clusters.iter().enumerate() {
+        for (at, cluster) in clusters.iter().enumerate() {
             for (interface, System { name, .. }) in cluster.interfaces.iter().enumerate() {
                 // Beyond saturation, latency only tells how long the turn was.
-                if rate.is_none_or(|rate| {
-                    cluster.name != BEFORE && Some(f64::from(rate)) < self.saturation(gets, name)
-                }) {
+                if rate.is_none_or(|rate| Some(f64::from(rate)) < self.saturation(gets, name)) {
                     order.push((interface, at, name.clone()));
                 }
             }
         }
         // The machine's speed drifts, so the same interface of two builds runs back to back.
         order.sort();
+        let options = self.options;
+        let mix = Mix { get_percent: gets, keys: options.keys };
         for _ in 0..rounds {
             for (interface, at, name) in &order {
-                let cluster = self.clusters.get_mut(*at).ok_or("there is no such cluster")?;
-                let sample = cluster
-                    .turn(*interface, Mix { get_percent: gets, keys: self.keys }, duration, rate)
-                    .await?;
+                let cluster = clusters.get_mut(*at).ok_or("there is no such cluster")?;
+                let sample = match rate {
+                    None => cluster.turn(*interface, mix, options.duration, None).await?,
+                    Some(rate) => {
+                        cluster
+                            .latency_turn(*interface, mix, options.latency_duration, rate, self.directory)
+                            .await?
+                    }
+                };
                 summary::print_turn(name, gets, rate, &sample);
                 self.samples.entry((gets, rate, name.clone())).or_default().add(sample);
             }
@@ -162,33 +219,43 @@ impl Run {
         Some(self.sample(gets, None, name)?.figures().per_second)
     }
 
-    fn names(&self) -> impl Iterator<Item = &str> {
-        self.clusters.iter().flat_map(|cluster| &cluster.interfaces).map(|system| system.name.as_str())
+    fn etcd_or_slowest_rate(&self) -> Option<f64> {
+        let slowest = self.names.iter().filter_map(|name| self.saturation(MIXES[0], name)).reduce(f64::min);
+        self.saturation(MIXES[0], ETCD).or(slowest)
     }
 
-    /// A multiple of etcd's rate, or without etcd, of the slowest system's.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
         reason = "a rate is small and positive"
     )]
-    fn rate(&self, gets: u8, multiple: f64) -> u32 {
-        let slowest = self.names().filter_map(|name| self.saturation(gets, name)).reduce(f64::min);
-        (self.saturation(gets, ETCD).or(slowest).unwrap_or_default() * multiple).max(1.0) as u32
+    fn rate(&self, load: f64) -> u32 {
+        (self.base_rate.unwrap_or_default() * load).max(1.0) as u32
     }
 
     /// Leaves out rates with failures, because a refusal is quick.
-    fn curves(&self, gets: u8) -> Vec<chart::Curve<'_>> {
-        let curve = |name| {
-            let points = self.samples.iter().filter_map(|((mix, rate, interface), sample)| {
+    fn curves(&self) -> Vec<chart::Curve<'_>> {
+        let mut curves = Vec::new();
+        for name in self.names.iter().filter(|name| !name.starts_with(BEFORE)) {
+            let mut points = Vec::new();
+            for ((_, rate, interface), sample) in &self.samples {
                 let done = &sample.turn.done;
-                let rate = rate.filter(|_| {
-                    *mix == gets && interface == name && done.failed == 0 && done.successes() > 0
-                })?;
-                Some((f64::from(rate), done.ms_at(990)))
-            });
-            chart::Curve { name, points: points.collect() }
-        };
-        self.names().map(curve).filter(|curve| !curve.points.is_empty()).collect()
+                if let Some(rate) = rate
+                    && interface == name
+                    && done.failed == 0
+                    && done.successes() > 0
+                {
+                    points.push(chart::Point {
+                        rate: f64::from(*rate),
+                        get_ms: done.get_ms_at(999),
+                        put_ms: done.put_ms_at(999),
+                    });
+                }
+            }
+            if !points.is_empty() {
+                curves.push(chart::Curve { name, points });
+            }
+        }
+        curves
     }
 }

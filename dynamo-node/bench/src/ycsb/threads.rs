@@ -1,27 +1,35 @@
-//! The usage of a store's writer, flush and compaction threads, which are recognised by name.
+//! The usage of a store's writer and background threads, which are recognised by name.
 
 use std::collections::HashMap;
 use std::fs;
+use std::ops::Range;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use crate::cost::number_after;
 
 /// A flush has a thread of its own, whose counters vanish when it ends.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Role {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Role {
     Writer,
     Flush,
     Compaction,
+    Deletion,
 }
 
-/// Totals of all nodes. They are zero for etcd and Redis.
+/// Background work between two samples.
+pub(super) struct Activity {
+    pub(super) period: Range<SystemTime>,
+    pub(super) role: Role,
+}
+
+/// Totals of all nodes. They are zero for other systems.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct ThreadUsage {
     pub(super) writer_cpu: Duration,
-    /// Of flushes and compactions.
+    /// Of flushes, compactions and deletions.
     pub(super) table_cpu: Duration,
     pub(super) compacted_bytes: u64,
     pub(super) flushes: u64,
@@ -48,6 +56,9 @@ struct Thread {
 pub(super) struct Threads {
     processes: Vec<u32>,
     seen: HashMap<PathBuf, Thread>,
+    sampled_at: Option<SystemTime>,
+    /// While this is set, all background threads are sampled under load too.
+    pub(super) activities: Option<Vec<Activity>>,
 }
 
 impl Threads {
@@ -58,7 +69,8 @@ impl Threads {
     /// Runs `work`, and returns what the threads used meanwhile.
     pub(super) async fn during<T>(&mut self, work: impl Future<Output = T>) -> (T, ThreadUsage) {
         self.sample(true);
-        let (mut work, mut used) = (Box::pin(work), ThreadUsage::default());
+        let mut work = Box::pin(work);
+        let mut used = ThreadUsage::default();
         loop {
             let ended = tokio::time::timeout(SAMPLE_INTERVAL, &mut work).await;
             used.add(self.sample(ended.is_ok()));
@@ -71,6 +83,8 @@ impl Threads {
     /// The usage since the last sample. Under load only flushes are sampled, to leave the processors to the nodes.
     fn sample(&mut self, is_complete: bool) -> ThreadUsage {
         let mut used = ThreadUsage::default();
+        let now = SystemTime::now();
+        let period = self.sampled_at.replace(now).unwrap_or(now)..now;
         let tasks = self.processes.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));
         for task in tasks.flatten().flatten() {
             let read = |file| fs::read_to_string(task.path().join(file)).unwrap_or_default();
@@ -81,13 +95,27 @@ impl Threads {
                 thread.role = role(read("comm").trim());
                 used.flushes += u64::from(thread.role == Some(Role::Flush));
             }
-            let Some(role) = thread.role.filter(|&role| is_complete || role == Role::Flush) else { continue };
+            let Some(role) = thread.role else { continue };
+            let is_traced = self.activities.is_some() && role != Role::Writer;
+            if !is_complete && !is_traced && role != Role::Flush {
+                continue;
+            }
             let cpu = Duration::from_nanos(advance(&mut thread.cpu_ns, number_after(&read("schedstat"), "")));
             let bytes = advance(&mut thread.written_bytes, number_after(&read("io"), "write_bytes:"));
+            let is_active = match role {
+                Role::Writer => false,
+                Role::Flush => true,
+                // These threads also wake only to look for work.
+                Role::Compaction => bytes > 0,
+                Role::Deletion => !cpu.is_zero(),
+            };
+            if is_active && let Some(activities) = &mut self.activities {
+                activities.push(Activity { period: period.clone(), role });
+            }
             let none = ThreadUsage::default();
             used.add(match role {
                 Role::Writer => ThreadUsage { writer_cpu: cpu, ..none },
-                Role::Flush => ThreadUsage { table_cpu: cpu, ..none },
+                Role::Flush | Role::Deletion => ThreadUsage { table_cpu: cpu, ..none },
                 Role::Compaction => ThreadUsage { table_cpu: cpu, compacted_bytes: bytes, ..none },
             });
         }
@@ -100,6 +128,7 @@ fn role(name: &str) -> Option<Role> {
         "store-writer" => Some(Role::Writer),
         "store-flush" => Some(Role::Flush),
         "store-compact" | "store-reclaim" | "fjall:worker" => Some(Role::Compaction),
+        "store-delete" => Some(Role::Deletion),
         _ => None,
     }
 }
