@@ -35,7 +35,8 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
     if options.workload.is_conditional() || options.workload.is_typed() {
         return Err("the cas, counter and set workloads do not run on the --before build".into());
     }
-    let (new, old) = (&options.locations.programs()?, &options.before);
+    let new = &options.locations.programs()?;
+    let old = &options.before;
     let mut ratios = Vec::new();
     for number in 0..options.runs {
         ratios.push(if number % 2 == 0 {
@@ -53,7 +54,8 @@ async fn run(options: &Options, first: &Path, second: &Path) -> Result<f64, BoxE
     let scratch = options.locations.scratch()?;
     let directory = scratch.path();
     for (from, to) in [(first, "first"), (second, "second")] {
-        let (from, to) = (from.join("dynamo-node"), directory.join(to));
+        let from = from.join("dynamo-node");
+        let to = directory.join(to);
         fs::create_dir(&to)?;
         fs::copy(&from, to.join("dynamo-node"))
             .map_err(|error| format!("cannot copy {}: {error}", from.display()))?;
@@ -86,7 +88,8 @@ async fn run(options: &Options, first: &Path, second: &Path) -> Result<f64, BoxE
 /// The geometric mean, and the standard error of the logarithms.
 #[expect(clippy::cast_precision_loss, reason = "there are few runs")]
 fn summary(ratios: &[f64]) -> String {
-    let (runs, logarithms) = (ratios.len() as f64, ratios.iter().map(|ratio| ratio.ln()));
+    let runs = ratios.len() as f64;
+    let logarithms = ratios.iter().map(|ratio| ratio.ln());
     let mean = logarithms.clone().sum::<f64>() / runs;
     let variance = logarithms.map(|logarithm| (logarithm - mean).powi(2)).sum::<f64>() / (runs - 1.0);
     format!("{:.3}, give or take {:.3}, from {runs} runs", mean.exp(), (variance / runs).sqrt())

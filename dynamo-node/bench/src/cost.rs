@@ -65,7 +65,9 @@ impl Cost {
     /// compactions that outlast a turn are part of its cost, and would slow the next system down.
     pub(crate) async fn when_idle(cost: impl Fn() -> Self, turn: Duration) -> Self {
         let poll_interval = (turn / 6).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
-        let (began, mut last, mut idle_polls) = (Instant::now(), cost(), 0);
+        let began = Instant::now();
+        let mut last = cost();
+        let mut idle_polls = 0;
         while idle_polls < IDLE_POLLS {
             tokio::time::sleep(poll_interval).await;
             let now = cost();

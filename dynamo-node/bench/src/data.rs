@@ -50,7 +50,9 @@ impl Values {
 pub(crate) fn documents(count: u32) -> impl Iterator<Item = (String, String)> {
     let mut random = generator();
     let item = |_| {
-        let (sku, quantity, price) = (random() % 1_000_000, 1 + random() % 4, random() % 9999);
+        let sku = random() % 1_000_000;
+        let quantity = 1 + random() % 4;
+        let price = random() % 9999;
         format!(
             r#"{{"sku": "SKU-{sku:06}", "quantity": {quantity}, "price_cents": {price}, "currency": "EUR"}}"#
         )

@@ -117,8 +117,8 @@ impl Options {
             return standard();
         }
         let workloads = or_else(&self.workloads, Workload::value_variants());
-        let (sizes, in_flights) =
-            (or_else(&self.value_sizes, &[SIZE]), or_else(&self.in_flights, &[IN_FLIGHT]));
+        let sizes = or_else(&self.value_sizes, &[SIZE]);
+        let in_flights = or_else(&self.in_flights, &[IN_FLIGHT]);
         let mut cells = Vec::new();
         for &value_bytes in sizes {
             for &in_flight in in_flights {
@@ -167,7 +167,8 @@ mod tests {
     fn flags_are_combined_with_defaults() {
         let named = cells(&["--workload", "new,get", "--in-flight", "1,64"]);
         let cell = |workload, in_flight| Cell { workload, value_bytes: 1024, in_flight };
-        let (new, get) = (Workload::New, Workload::Get);
+        let new = Workload::New;
+        let get = Workload::Get;
         assert_eq!(named, [cell(new, 1), cell(get, 1), cell(new, 64), cell(get, 64)]);
         assert_eq!(cells(&["--value-size", "64KiB"]).len(), Workload::value_variants().len());
     }

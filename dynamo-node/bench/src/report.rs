@@ -33,7 +33,8 @@ struct Summary {
 impl Report {
     /// Prints the hardware, and the number and length of rounds.
     pub(crate) fn begin(options: &Options, systems: &[System]) -> Self {
-        let (rounds, duration) = (options.rounds, options.duration);
+        let rounds = options.rounds;
+        let duration = options.duration;
         print_line(&format!("{}; {rounds} rounds of {duration:?} for each system", machine()));
         Self { names: systems.iter().map(|system| system.name.clone()).collect() }
     }
@@ -123,7 +124,8 @@ impl Summary {
 
 pub(crate) fn warn_of_failures(name: &str, done: &OperationStats) {
     if let Some(first_error) = &done.first_error {
-        let (failed, all) = (done.failed, done.latencies.len());
+        let failed = done.failed;
+        let all = done.latencies.len();
         print_error(&format!("{name}: {failed} of {all} operations failed, for example: {first_error}"));
     }
 }
@@ -160,7 +162,9 @@ fn contention(turns: &[Turn]) -> Option<String> {
     let of_client = |client| turns.iter().filter_map(|turn| turn.successes.get(client)).sum();
     let mut successes: Vec<usize> = (0..turns.first()?.successes.len()).map(of_client).collect();
     successes.sort_unstable();
-    let (min, median, max) = (successes.first()?, successes.get(successes.len() / 2)?, successes.last()?);
+    let min = successes.first()?;
+    let median = successes.get(successes.len() / 2)?;
+    let max = successes.last()?;
     (conflicts > 0).then(|| {
         format!("{conflicts} conflicts; successes per client: min {min}, median {median}, max {max}")
     })

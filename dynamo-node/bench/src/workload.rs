@@ -170,7 +170,8 @@ const SKEW: f64 = 0.99;
 )]
 pub(crate) fn zipf(uniform: f64, keys: u32) -> u32 {
     let integral = |rank: f64| rank.powf(1.0 - SKEW);
-    let (low, high) = (integral(0.5), integral(f64::from(keys) + 0.5));
+    let low = integral(0.5);
+    let high = integral(f64::from(keys) + 0.5);
     let rank = (low + uniform * (high - low)).powf(1.0 / (1.0 - SKEW));
     ((rank - 0.5) as u32).min(keys - 1)
 }
@@ -255,7 +256,8 @@ impl Worker {
 
     fn ycsb(&mut self, mix: Mix) -> Operation {
         let [choice, rank] = [(); 2].map(|()| f64::from(self.draw()) / (f64::from(u32::MAX) + 1.0));
-        let (key, usage) = (ycsb_key(zipf(rank, mix.keys)), KeyUsage::Shared);
+        let key = ycsb_key(zipf(rank, mix.keys));
+        let usage = KeyUsage::Shared;
         if choice * 100.0 < f64::from(mix.get_percent) {
             Operation::Get { key, usage }
         } else {

@@ -49,7 +49,8 @@ impl Load {
 }
 
 fn summary(timeline: &str, began: SystemTime, took: Duration) -> Result<String, BoxError> {
-    let (mut latencies_us, mut failed) = (Vec::<u32>::new(), 0);
+    let mut latencies_us = Vec::<u32>::new();
+    let mut failed = 0;
     for line in timeline.lines().skip(1) {
         let fields: Vec<&str> = line.split(',').collect();
         let [due_us, latency_us, _, outcome, ..] = fields.as_slice() else {

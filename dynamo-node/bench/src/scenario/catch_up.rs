@@ -67,11 +67,13 @@ struct Timing {
 }
 
 pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
-    let (near, far) = (run_jobs(options, Duration::ZERO).await?, run_jobs(options, options.latency).await?);
+    let near = run_jobs(options, Duration::ZERO).await?;
+    let far = run_jobs(options, options.latency).await?;
     let title = format!("{} missed keys; {}", options.keys, machine());
     begin_table(&title, &["job", "no delay", &format!("{:?} one way", options.latency), "ratio"]);
     let print = |name, near: Duration, far: Duration| {
-        let (near, far) = (near.as_secs_f64(), far.as_secs_f64());
+        let near = near.as_secs_f64();
+        let far = far.as_secs_f64();
         row(&[name, format!("{near:.2} s"), format!("{far:.2} s"), format!("{:.2}", far / near)]);
     };
     for (near, far) in near.iter().zip(far) {
@@ -83,11 +85,13 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
 
 async fn run_jobs(options: &Options, latency: Duration) -> Result<Vec<Timing>, BoxError> {
     print_line(&if latency.is_zero() { "no delay".to_owned() } else { format!("{latency:?} one way") });
-    let (programs, directory) = (options.locations.programs()?, options.locations.scratch()?);
+    let programs = options.locations.programs()?;
+    let directory = options.locations.scratch()?;
     let cluster =
         DevCluster::start_in_zones(&programs, directory.path(), latency, options.partitions).await?;
     background::fill(&cluster).await?;
-    let (mut zones, mut timings) = (Zones { cluster, keys: background::KEYS }, Vec::new());
+    let mut zones = Zones { cluster, keys: background::KEYS };
+    let mut timings = Vec::new();
     for &job in
         Job::value_variants().iter().filter(|job| options.jobs.is_empty() || options.jobs.contains(job))
     {
@@ -142,7 +146,9 @@ impl Zones {
     }
 
     async fn catch_up(&mut self, job: Job, missed: u32) -> Result<Timing, BoxError> {
-        let (cluster, keys, began) = (&mut self.cluster, self.keys, Instant::now());
+        let cluster = &mut self.cluster;
+        let keys = self.keys;
+        let began = Instant::now();
         if job == Job::Cut {
             cluster.dev("heal").await?;
         } else {

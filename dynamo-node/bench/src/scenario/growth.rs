@@ -72,8 +72,8 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
 
 /// Returns the new number of keys. Ends a batch after a journal was begun, so that each crash has about as much to replay.
 async fn fill(rig: &Rig, mut keys: usize, size: u64, value_bytes: usize) -> Result<usize, BoxError> {
-    let (values, batch) =
-        (Values::new(value_bytes), BATCH_BYTES.div_ceil(value_bytes + RECORD_OVERHEAD_BYTES));
+    let values = Values::new(value_bytes);
+    let batch = BATCH_BYTES.div_ceil(value_bytes + RECORD_OVERHEAD_BYTES);
     let mut add = async |count: usize| {
         keys += count;
         send_all(rig.redis, keys - count..keys, |number| set(number, &values.get(number))).await
@@ -119,7 +119,8 @@ async fn crash(rig: &mut Rig) -> Result<(), BoxError> {
     // The latency stays switched off. It hides the page cache, so that each miss of the block cache is one read.
     rig.start(1, Machine { read_latency: Duration::from_millis(1), ..Machine::default() }).await?;
     send_all(rig.redis, 0..1, get).await?;
-    let (took, started) = (began.elapsed().as_millis(), rig.cost()?);
+    let took = began.elapsed().as_millis();
+    let started = rig.cost()?;
     row(&[
         "start to first answer",
         &format!("{took} ms, {} in {} reads", mib(started.read_bytes), started.reads),

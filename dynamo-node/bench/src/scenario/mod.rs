@@ -50,7 +50,8 @@ async fn start_extra_node(
     number: usize,
     arguments: &[&str],
 ) -> Result<Process, BoxError> {
-    let (name, mut node) = (format!("node-{number}"), cluster.spawn_extra_node(number, arguments)?);
+    let name = format!("node-{number}");
+    let mut node = cluster.spawn_extra_node(number, arguments)?;
     poll(&name, async || {
         Ok(node.is_running()?
             && cluster.ctl_partial("node list").await.is_ok_and(|list| list.contains(&name)))

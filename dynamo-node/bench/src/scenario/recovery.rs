@@ -73,7 +73,8 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
 }
 
 async fn run_jobs(options: &Options) -> Result<(), BoxError> {
-    let (directory, keys) = (options.locations.scratch()?, options.keys);
+    let directory = options.locations.scratch()?;
+    let keys = options.keys;
     data::write_documents(&directory.path().join(DOCUMENTS), "", keys)?;
     let cluster = &mut DevCluster::start(&options.locations.programs()?, directory.path(), &[]).await?;
     background::fill(cluster).await?;

@@ -29,8 +29,10 @@ pub(super) async fn write_sessions(
         &format!("{rate} sessions/s with a TTL of {ttl:?}; {}", machine()),
         &["time", "records of one node", "its disk", "written", "read", "memory", "SETs/s", "p99", "errors"],
     );
-    let (values, ttl) = (Values::new(1024), ttl.as_millis().to_string());
-    let (began, mut before) = (Instant::now(), rig.cost()?);
+    let values = Values::new(1024);
+    let ttl = ttl.as_millis().to_string();
+    let began = Instant::now();
+    let mut before = rig.cost()?;
     for sample in 0..duration.as_secs().div_ceil(SAMPLE_INTERVAL_S) {
         let duration =
             Duration::from_secs(SAMPLE_INTERVAL_S.min(duration.as_secs() - sample * SAMPLE_INTERVAL_S));
@@ -45,7 +47,8 @@ pub(super) async fn write_sessions(
         let now = rig.cost()?;
         let used = now.since(std::mem::replace(&mut before, now));
         let [written, read, memory] = [used.written_bytes, used.read_bytes, used.memory_bytes].map(mib);
-        let (time, disk) = (format!("{} s", began.elapsed().as_secs()), disk_usage(&rig.cluster)?);
+        let time = format!("{} s", began.elapsed().as_secs());
+        let disk = disk_usage(&rig.cluster)?;
         row(&[time, records, disk, written, read, memory, done.rate(), done.p99(), done.errors.to_string()]);
     }
     Ok(())

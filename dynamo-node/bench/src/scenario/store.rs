@@ -101,7 +101,8 @@ async fn slow_reads(rig: &mut Rig, keys: usize, duration: Duration) -> Result<()
         &["cold requests", "per second", "reads/s", "p99", "p99 of cached GETs", "of new keys", "errors"],
     );
     let cold = Traffic { address: rig.redis, clients: 64, rate: None, duration };
-    let (beside, values) = (Traffic { clients: 16, rate: Some(100), ..cold }, Values::new(1024));
+    let beside = Traffic { clients: 16, rate: Some(100), ..cold };
+    let values = Values::new(1024);
     for (name, first_new) in [("GET", keys), ("SET", usize::MAX / 2)] {
         rig.start(1, Machine { read_latency: Duration::from_millis(5), ..Machine::default() }).await?;
         rig.settle().await?;
@@ -126,7 +127,8 @@ async fn slow_reads(rig: &mut Rig, keys: usize, duration: Duration) -> Result<()
 }
 
 async fn deletes(rig: &mut Rig, keys: usize, idle: Duration) -> Result<(), BoxError> {
-    let (values, small) = (Values::new(LARGE_VALUE_BYTES), keys..keys + 100);
+    let values = Values::new(LARGE_VALUE_BYTES);
+    let small = keys..keys + 100;
     send_all(rig.redis, small.clone(), |number| set(number, b"small")).await?;
     send_all(rig.redis, 0..keys, |number| set(number, &values.get(number))).await?;
     rig.reap_after(5001);
@@ -137,7 +139,8 @@ async fn deletes(rig: &mut Rig, keys: usize, idle: Duration) -> Result<(), BoxEr
         "Written after 100 small deletes",
         &["tables", "until purged", "flush and idle time", "share", "restart, not counted"],
     );
-    let (stored, before) = (rig.table_bytes(), rig.cost()?);
+    let stored = rig.table_bytes();
+    let before = rig.cost()?;
     send_all(rig.redis, small, |number| command(&[b"DEL", &key(number)])).await?;
     rig.cluster.await_status(Duration::from_secs(1), &format!(".items[0].records == {keys}")).await?;
     let purging = rig.cost()?.since(before).written_bytes;

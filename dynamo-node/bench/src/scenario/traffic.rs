@@ -76,7 +76,8 @@ impl Traffic {
     pub(super) async fn run(self, request: impl Fn(usize) -> Vec<u8>) -> Result<Outcome, BoxError> {
         let began = Instant::now();
         let client = async |client: usize| {
-            let (mut session, mut results) = (WorkerSession::connect(self.address).await?, Vec::new());
+            let mut session = WorkerSession::connect(self.address).await?;
+            let mut results = Vec::new();
             for number in (client..).step_by(self.clients) {
                 if let Some(rate) = self.rate {
                     sleep_until(began + self.duration.min(Duration::from_secs(number as u64) / rate)).await;

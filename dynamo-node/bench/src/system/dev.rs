@@ -35,7 +35,8 @@ pub(crate) struct DevCluster {
 impl DevCluster {
     /// Starts the cluster with these further arguments, and waits until it is ready.
     pub(crate) async fn start(programs: &Path, home: &Path, arguments: &[&str]) -> Result<Self, BoxError> {
-        let (programs, home) = (std::path::absolute(programs)?, std::path::absolute(home)?);
+        let programs = std::path::absolute(programs)?;
+        let home = std::path::absolute(home)?;
         let mut dev = command(&programs.join("dynamo-node"), &home);
         dev.args(["dev", "--base-port", "0"]).args(SELECTION).args(arguments);
         let mut dev = servers::spawn(&mut dev, &home)?;
@@ -55,7 +56,8 @@ impl DevCluster {
         latency: Duration,
         partitions: u32,
     ) -> Result<Self, BoxError> {
-        let (latency, partitions) = (format!("{}us", latency.as_micros()), partitions.to_string());
+        let latency = format!("{}us", latency.as_micros());
+        let partitions = partitions.to_string();
         let arguments = ["--nodes", "6", "--zones", "3", "--latency", &latency, "--partitions", &partitions];
         Self::start(programs, home, &arguments).await
     }

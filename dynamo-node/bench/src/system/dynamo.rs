@@ -35,7 +35,8 @@ pub(crate) struct WorkerSession {
 }
 
 pub(super) async fn connect(profile: &Profile) -> Result<Connections, BoxError> {
-    let (default_bucket, lww_bucket): (Name, Name) = ("default".parse()?, LWW_BUCKET.parse()?);
+    let default_bucket: Name = "default".parse()?;
+    let lww_bucket: Name = LWW_BUCKET.parse()?;
     let mut patch = BucketConfigPatch::default();
     patch.conflict_policy = Some(ConflictPolicy::Lww);
     let administrator = Administrator::connect(profile).await?;
@@ -66,7 +67,8 @@ impl Connections {
 impl WorkerSession {
     /// Overwrites with the last known context, as an application would. Reads first if it has none.
     pub(super) async fn put(&mut self, key: &str, value: &Bytes, usage: KeyUsage) -> Result<(), BoxError> {
-        let (name, bucket) = (Key::new(key.to_owned())?, self.connections.bucket(usage));
+        let name = Key::new(key.to_owned())?;
+        let bucket = self.connections.bucket(usage);
         let client = &self.connections.client;
         let context = match (usage, self.contexts.remove(key)) {
             (KeyUsage::Overwritten, None) => {
@@ -76,16 +78,20 @@ impl WorkerSession {
         };
         let options = PutOptions { context, ..PutOptions::default() };
         let written = client.put(bucket, &name, Value(value.clone()), &options).await?;
-        if let Some(context) = written.context.filter(|_| usage == KeyUsage::Overwritten) {
+        if usage == KeyUsage::Overwritten
+            && let Some(context) = written.context
+        {
             self.contexts.insert(key.to_owned(), context);
         }
         Ok(())
     }
 
     pub(super) async fn put_all(&self, pairs: &[(String, Bytes)]) -> Result<(), BoxError> {
-        let (Connections { client, lww_bucket, .. }, mut writes) = (&self.connections, Vec::new());
+        let Connections { client, lww_bucket, .. } = &self.connections;
+        let mut writes = Vec::new();
         for (key, value) in pairs {
-            let (key, value) = (Key::new(key.clone())?, Some(Value(value.clone())));
+            let key = Key::new(key.clone())?;
+            let value = Some(Value(value.clone()));
             writes.push(BatchWrite::new(lww_bucket.clone(), key, value, PutOptions::default()));
         }
         Ok(client.write_batch(writes).await.into_iter().try_for_each(|written| written.map(drop))?)
@@ -96,7 +102,8 @@ impl WorkerSession {
         let Connections { client, default_bucket, .. } = &self.connections;
         let expected = self.versions.get(key).copied().unwrap_or_else(Version::absent);
         let put = vec![Operation::Put(Value(value.clone()), Expiry::BucketDefault)];
-        let (name, options) = (Key::new(key.to_owned())?, ConditionalOptions::default());
+        let name = Key::new(key.to_owned())?;
+        let options = ConditionalOptions::default();
         let updated = client.apply(default_bucket, &name, vec![expected.into()], put, &options).await?;
         if usage != KeyUsage::New {
             self.versions.insert(key.to_owned(), updated.version);
@@ -107,7 +114,8 @@ impl WorkerSession {
     }
 
     pub(super) async fn update(&self, key: &str, change: &Change) -> Result<(), BoxError> {
-        let (Connections { client, lww_bucket, .. }, key) = (&self.connections, Key::new(key.to_owned())?);
+        let Connections { client, lww_bucket, .. } = &self.connections;
+        let key = Key::new(key.to_owned())?;
         match change {
             Change::Increment => client.counter_at(lww_bucket, &key).increment(1).await.map(drop),
             Change::Add(members) => client.set_at(lww_bucket, &key).add(members).await.map(drop),

@@ -49,8 +49,10 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
     let cluster = peers.map(|peer| format!("{}=http://{peer}", peer.port())).join(",");
     let mut children = Vec::new();
     for (client, peer) in clients.iter().zip(peers) {
-        let (name, home) = (peer.port().to_string(), directory.join(format!("etcd-{}", peer.port())));
-        let (client, peer) = (format!("http://{client}"), format!("http://{peer}"));
+        let name = peer.port().to_string();
+        let home = directory.join(format!("etcd-{}", peer.port()));
+        let client = format!("http://{client}");
+        let peer = format!("http://{peer}");
         let mut command = Command::new("etcd");
         command.args(["--name", &name, "--data-dir", "data", "--quota-backend-bytes", QUOTA_BYTES]);
         command.args(["--listen-client-urls", &client, "--advertise-client-urls", &client]);
@@ -142,7 +144,8 @@ impl WorkerSession {
 
     async fn is_leader(&self) -> Result<bool, BoxError> {
         let status = self.call(self.worker, "/etcdserverpb.Maintenance/Status", &[]).await?;
-        let (member, leader) = (integer_at(&status, &[1, 2]), integer_at(&status, &[4]));
+        let member = integer_at(&status, &[1, 2]);
+        let leader = integer_at(&status, &[4]);
         Ok(member.ok_or("etcd returned no member id")? == leader.ok_or("etcd has no leader")?)
     }
 

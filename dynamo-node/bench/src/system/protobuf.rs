@@ -34,7 +34,8 @@ pub(super) fn integer_at(message: &[u8], path: &[u64]) -> Option<u64> {
 /// The first field with this tag: its value or length, and its bytes.
 fn field(mut message: &[u8], wanted: u64) -> Option<(u64, &[u8])> {
     loop {
-        let (tag, value) = (take_varint(&mut message)?, take_varint(&mut message)?);
+        let tag = take_varint(&mut message)?;
+        let value = take_varint(&mut message)?;
         let length = match tag & 7 {
             INTEGER => 0,
             BYTES => usize::try_from(value).ok()?,

@@ -101,7 +101,8 @@ impl WorkerSession {
     pub(crate) async fn call(&mut self, line: &str) -> Result<Vec<String>, BoxError> {
         let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
         self.stream.get_mut().write_all(&command(&words)).await?;
-        let (mut all, mut pending) = (Vec::new(), 1_usize);
+        let mut all = Vec::new();
+        let mut pending = 1_usize;
         while pending > 0 {
             let mut line = String::new();
             self.stream.read_line(&mut line).await?;

@@ -60,7 +60,8 @@ pub(super) async fn measure(cluster: &DevCluster, keys: u32) -> Result<(), BoxEr
 async fn fill(client: &Client, bucket: &Name, keys: u32) -> Result<(), BoxError> {
     let writers = (0..WRITERS).map(async |first| {
         for number in (first..keys).step_by(WRITERS as usize) {
-            let (key, value) = (Key::new(format!("{PREFIX}{number}"))?, Value(random_value(1024)?));
+            let key = Key::new(format!("{PREFIX}{number}"))?;
+            let value = Value(random_value(1024)?);
             client.put(bucket, &key, value, &PutOptions::default()).await?;
         }
         Ok::<_, BoxError>(())
@@ -89,7 +90,8 @@ fn lines_with_keys(text: &str) -> usize {
 }
 
 async fn list(client: &Client, bucket: &Name) -> Result<usize, BoxError> {
-    let (mut keys, mut count) = (client.keys(bucket, &KeysOptions::default()).await?, 0);
+    let mut keys = client.keys(bucket, &KeysOptions::default()).await?;
+    let mut count = 0;
     while let Some(key) = keys.next().await {
         key.map_err(|missing| format!("{missing:?}"))?;
         count += 1;
@@ -98,7 +100,8 @@ async fn list(client: &Client, bucket: &Name) -> Result<usize, BoxError> {
 }
 
 async fn scan(redis: &mut redis::WorkerSession) -> Result<usize, BoxError> {
-    let (mut cursor, mut count) = ("0".to_owned(), 0);
+    let mut cursor = "0".to_owned();
+    let mut count = 0;
     loop {
         let mut reply = redis.call(&format!("SCAN {cursor}")).await?.into_iter();
         cursor = reply.next().ok_or("SCAN returned no cursor")?;

@@ -109,7 +109,8 @@ impl Sessions {
     ) -> Result<Self, BoxError> {
         let mut sessions = Vec::new();
         for node in LOCAL_NODES.into_iter().cycle().take(SESSIONS) {
-            let ([address, redis], bucket) = (cluster.gateways(node)?, level.bucket.parse()?);
+            let [address, redis] = cluster.gateways(node)?;
+            let bucket = level.bucket.parse()?;
             sessions.push(match interface {
                 Interface::Quic => Session::Quic { client: client.clone(), bucket, contexts: HashMap::new() },
                 Interface::Http => Session::Http { address, bucket, contexts: HashMap::new() },
@@ -129,7 +130,8 @@ impl Sessions {
         let work = self.sessions.iter_mut().zip(0..).map(async |(session, first)| {
             let mut latencies = Vec::new();
             for number in (first..requests).step_by(SESSIONS) {
-                let (key, began) = (format!("{prefix}-{number}"), Instant::now());
+                let key = format!("{prefix}-{number}");
+                let began = Instant::now();
                 match step {
                     Step::Put => session.put(&key, value).await?,
                     Step::Get if session.get(&key).await? == value.len() => {}

@@ -52,7 +52,8 @@ impl Burst {
         let [_, redis] = cluster.gateways(1)?;
         // A node closes all its connections after a long pause.
         let connections = if self == Self::GatewayPauses { 0 } else { count as usize };
-        let (pool, values) = (Pool::open(redis, connections).await?, Values::new(kilobytes * 1000));
+        let pool = Pool::open(redis, connections).await?;
+        let values = Values::new(kilobytes * 1000);
         let write = |number| pool.send(set(number, &values.get(number)));
 
         // Creates the bucket, opens the congestion windows, and lets the links drain.

@@ -89,7 +89,8 @@ impl Lan {
             attach(&rig, &relay, node, HEALTHY)?;
         }
         let mut lan = Self { rig, relay, impaired };
-        let (rig, values) = (&mut lan.rig, Values::new(VALUE_BYTES));
+        let rig = &mut lan.rig;
+        let values = Values::new(VALUE_BYTES);
         rig.start_all(fault.machine()).await?;
         // The first write creates the bucket.
         for keys in [0..1, 1..fault.keys()] {
@@ -107,8 +108,11 @@ impl Lan {
 
     /// Starts the fault with the period. A constant fault outlasts it, so that the last requests get no relief.
     pub(super) async fn impair(&self, fault: Fault, period: Range<Instant>) -> Result<(), BoxError> {
-        let (relay, cluster, node) = (&self.relay, &self.rig.cluster, Some(self.impaired));
-        let (ms, length) = (Duration::from_millis, period.end - period.start);
+        let relay = &self.relay;
+        let cluster = &self.rig.cluster;
+        let node = Some(self.impaired);
+        let ms = Duration::from_millis;
+        let length = period.end - period.start;
         sleep_until(period.start).await;
         match fault {
             Fault::None => {}
@@ -137,7 +141,8 @@ impl Drop for Lan {
 
 /// Moves a stopped node to a new port behind the relay. Returns the address that it still advertises.
 fn attach(rig: &Rig, relay: &Relay, node: usize, zone: &str) -> Result<SocketAddr, BoxError> {
-    let (file, listen) = (rig.cluster.path(node, "node.toml"), free_address());
+    let file = rig.cluster.path(node, "node.toml");
+    let listen = free_address();
     let config = fs::read_to_string(&file)?;
     let address = config.lines().find_map(|line| line.strip_prefix("listen = "));
     let advertised = address.ok_or("node.toml has no listen address")?.trim_matches('"').parse()?;

@@ -117,7 +117,8 @@ impl Clients {
     }
 
     async fn call(&self, verb: Verb, bucket: &str, key: &Key, value: Bytes) -> Result<(), BoxError> {
-        let (client, bucket) = (&self.client, &bucket.parse()?);
+        let client = &self.client;
+        let bucket = &bucket.parse()?;
         match verb {
             Verb::Get => {
                 let got = client.get(bucket, key, &GetOptions::default()).await?;

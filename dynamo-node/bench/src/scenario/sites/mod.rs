@@ -85,7 +85,8 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
     notes.extend(phase("cut, one node down in each site", load, steady()).await?);
 
     cluster.dev("heal").await?;
-    let (healed, [_, redis]) = (Instant::now(), cluster.gateways(ADDED_NODES[0])?);
+    let healed = Instant::now();
+    let [_, redis] = cluster.gateways(ADDED_NODES[0])?;
     poll("zone b to have every increment", async || clients.are_counted_at(redis).await).await?;
     notes.push(format!("Zone b had every acknowledged increment {:.1?} after healing.", healed.elapsed()));
     print_line(&format!("\n- {}", notes.join("\n- ")));
@@ -117,7 +118,8 @@ async fn phase(
     Load { clients, interval }: Load<'_>,
     job: impl Future<Output = Result<(), BoxError>>,
 ) -> Result<Vec<String>, BoxError> {
-    let (began, has_ended) = (Instant::now(), Cell::new(false));
+    let began = Instant::now();
+    let has_ended = Cell::new(false);
     let job = async {
         let result = job.await;
         has_ended.set(true);
@@ -127,7 +129,8 @@ async fn phase(
     let stagger = interval / u32::try_from(streams.clone().count())?;
     let has_ended = &has_ended;
     let load = streams.zip(0..).map(async |((interface, class), position)| {
-        let (mut samples, mut from) = (Vec::new(), began + stagger * position);
+        let mut samples = Vec::new();
+        let mut from = began + stagger * position;
         while !has_ended.get() {
             let times = open_loop::every(interval, from..from + SLICE - interval / 2);
             samples.extend(open_loop::send(times, |_| clients.send(interface, class)).await);

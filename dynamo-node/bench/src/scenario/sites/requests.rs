@@ -59,7 +59,8 @@ pub(super) struct Clients {
 impl Clients {
     /// Connects to the gateways of these nodes, and stores the keys to read.
     pub(super) async fn connect(cluster: &DevCluster, nodes: &[usize]) -> Result<Self, BoxError> {
-        let (mut gateways, values) = (Vec::new(), Values::new(1024));
+        let mut gateways = Vec::new();
+        let values = Values::new(1024);
         for &node in nodes {
             let [http, redis] = cluster.gateways(node)?;
             gateways.push((http, Pool::open(redis, 4).await?));
@@ -84,7 +85,8 @@ impl Clients {
             (Class::Typed, 1) => Verb::AddMember,
             (Class::Typed, _) => Verb::SetField,
         };
-        let (key, value) = (key_of(verb, number), self.values.get(number));
+        let key = key_of(verb, number);
+        let value = self.values.get(number);
         let (address, pool) =
             self.gateways.get(number / 3 % self.gateways.len()).ok_or("there is no gateway")?;
         let count = |counter: &Cell<usize>| counter.update(|sum| sum + usize::from(verb == Verb::Increment));
@@ -104,7 +106,8 @@ impl Clients {
         let mut session = WorkerSession::connect(redis).await?;
         let counters = session.call(&format!("MGET {}", keys.join(" "))).await?;
         let sum: usize = counters.iter().map(|counter| counter.parse::<usize>()).sum::<Result<_, _>>()?;
-        let (sent, acknowledged) = (self.increments.0.get(), self.increments.1.get());
+        let sent = self.increments.0.get();
+        let acknowledged = self.increments.1.get();
         if sum > sent {
             return Err(format!("the counters add up to {sum} after {sent} increments").into());
         }
@@ -112,7 +115,8 @@ impl Clients {
     }
 
     async fn call(&self, verb: Verb, key: &Key, value: Bytes) -> Result<(), BoxError> {
-        let (client, bucket) = (&self.client, &BUCKET.parse()?);
+        let client = &self.client;
+        let bucket = &BUCKET.parse()?;
         match verb {
             Verb::Get => {
                 let got = client.get(bucket, key, &GetOptions::default()).await?;
