@@ -12,8 +12,8 @@
 
 use std::time::{Duration, Instant as Stopwatch};
 
-use dynamo_core::measure::{Ending, Kind, Measure};
-use dynamo_core::row::Row;
+use dynamo_core::interface::measure::{Ending, Kind, Measure};
+use dynamo_core::record::row::Row;
 use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_node::observe::telemetry::{Archive, Observed, Recorder};
 use shared::id::{Boot, BucketId, NodeId};

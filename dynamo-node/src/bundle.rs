@@ -3,8 +3,8 @@
 //! A bundle is an envelope followed by further bodies with the same header. Protocol 1 allows one body only.
 
 use bytes::Bytes;
-use dynamo_core::message::{Body, Envelope};
-use dynamo_core::state::VersionId;
+use dynamo_core::interface::message::{Body, Envelope};
+use dynamo_core::metadata::VersionId;
 use dynamo_transport::MessageBatch;
 use shared::id::{Boot, NodeId};
 use shared::wire::protocol::{TooOld, decode_first, encode_onto};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use dynamo_core::state::ClusterMetadata;
+use dynamo_core::metadata::ClusterMetadata;
 use dynamo_transport::{Connection, Incoming, Responder};
 use shared::error::{ErrorCode, Failure};
 use shared::id::{Name, NodeId};

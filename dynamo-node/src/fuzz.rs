@@ -1,6 +1,6 @@
 //! The private parsers, for the targets in `shared/fuzz`.
 
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::message::Envelope;
 use shared::wire::Protocol;
 
 pub use crate::gateway::fuzz as redis;

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::{ShardCount, ShardId};
-use dynamo_core::input::{Intake, shard_of_body, shard_of_request};
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::{Intake, shard_of_body, shard_of_request};
+use dynamo_core::interface::message::Envelope;
 use dynamo_core::time::LONG_PAUSE_MS;
 use dynamo_transport::{Connection, Responder};
 use serde::Serialize;

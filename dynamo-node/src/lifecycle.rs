@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_core::effect::{Departure, Service};
-use dynamo_core::state::{ClusterState, Member, Status};
+use dynamo_core::interface::effect::{Departure, Service};
+use dynamo_core::metadata::{ClusterState, Member, Status};
 use shared::id::NodeId;
 use shared::wire::node::NodeReport;
 use tokio::sync::watch;

@@ -10,7 +10,7 @@
 mod fixture;
 
 use dynamo_core::config::Config;
-use dynamo_core::message::{AntiEntropyMessage, Body};
+use dynamo_core::interface::message::{AntiEntropyMessage, Body};
 use shared::quorum::Quorum;
 use shared::wire::control::Command;
 use shared::wire::repair::Scope;

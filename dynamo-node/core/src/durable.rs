@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use shared::id::{Boot, ClusterId, Name, NodeId};
 use shared::wire::cluster::Program;
 
-use crate::state::ClusterMetadata;
-use crate::state::consensus::Vote;
+use crate::metadata::ClusterMetadata;
+use crate::metadata::consensus::Vote;
 use crate::version::Actor;
 
 /// A node's identity, from its certificate and configuration.

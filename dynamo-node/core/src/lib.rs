@@ -8,10 +8,10 @@
 //! | 4.5 quorum reads and writes, 5 read repair | `coordinator`, `replica` |
 //! | 4.6 sloppy quorums and hinted handoff | `hint`, [`ring::preference`] |
 //! | 4.7 anti-entropy with Merkle trees | `anti_entropy`, [`store::change`] |
-//! | 4.8 membership, gossip and failure detection | [`state`], `metadata`, `membership` |
+//! | 4.8 membership, gossip and failure detection | [`metadata`], `metadata_sync`, `peers` |
 //! | 4.9 adding and removing nodes | `admin`, `transfer` |
 //! | 6.1 durability levels | [`store`] |
-//! | 6.5 admission control | `admission` |
+//! | 6.5 admission control | `context::pacing` |
 //!
 //! The crate has no I/O, clock, threads, hashed containers or randomness of its own. The same inputs always
 //! give the same effects, so the simulator can replay a run from its seed. No external input may cause a
@@ -42,48 +42,35 @@ macro_rules! flaw {
 }
 
 mod admin;
-mod admission;
 mod anti_entropy;
-mod backoff;
-mod busy;
+pub mod collections;
 pub mod config;
 mod context;
 mod coordinator;
 pub mod durable;
-pub mod effect;
 pub mod entropy;
-mod exchange;
 #[cfg(feature = "flaws")]
 pub mod flaws;
+mod flow_control;
 pub mod gateway;
 mod hint;
 pub mod ids;
-mod in_flight;
-mod in_transit;
-pub mod input;
-pub mod load;
-pub mod measure;
-mod membership;
-pub mod message;
-mod metadata;
+pub mod interface;
+pub mod metadata;
+mod metadata_sync;
 pub mod node;
-mod pending;
+mod peers;
 mod purge;
 mod query;
-mod rate_limit;
 pub mod record;
 mod repair;
 mod replica;
 mod retire;
 pub mod ring;
-pub mod row;
-pub mod small;
-pub mod state;
 pub mod store;
 mod tally;
 pub mod time;
 mod transfer;
-pub mod update;
 pub mod version;
 mod view;
 

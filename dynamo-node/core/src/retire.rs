@@ -9,8 +9,8 @@
 use shared::token::PartitionId;
 
 use crate::context::Context;
-use crate::pending::{Pending, RetireStep};
-use crate::row::Row;
+use crate::interface::pending::{Pending, RetireStep};
+use crate::record::row::Row;
 use crate::store::{Found, OpKind, Outcome, StoreOp, StoreQuery, WriteResult};
 use crate::time::Instant;
 use crate::view::View;

@@ -3,8 +3,8 @@
 use shared::id::NodeId;
 use smallvec::SmallVec;
 
+use crate::collections::small::{NodeMap, NodeSet};
 use crate::ring::Nodes;
-use crate::small::{NodeMap, NodeSet};
 
 /// The state of a quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::error::Error;
 use std::rc::Rc;
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
 use shared::wire::plan::Change;

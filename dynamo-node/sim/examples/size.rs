@@ -18,12 +18,12 @@ use std::time::Duration;
 
 use dynamo_core::config::Config;
 use dynamo_core::durable::{Durable, NodeIdentity, PersistentState, Recovery};
-use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::message::{Body, Delta, Envelope};
+use dynamo_core::interface::effect::{Effect, Effects, Reply};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{Body, Delta, Envelope};
+use dynamo_core::metadata::ClusterMetadata;
 use dynamo_core::node::Node;
-use dynamo_core::state::ClusterMetadata;
 use dynamo_core::store::{MemoryStore, Outcome, StoreOp, answer};
 use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_sim::rng::Rng;

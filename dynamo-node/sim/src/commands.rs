@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::row::Row;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
+use dynamo_core::record::row::Row;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::key::{Key, Value};

@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use dynamo_core::durable::PersistentState;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Motion, Record};
-use dynamo_core::row::Row;
 use dynamo_core::store::op::{Minters, repair_leaf};
 use dynamo_core::store::{
     Change, Found, LaneOp, MemoryStore, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreQuery,

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Garbage, Record};
-use dynamo_core::row::Row;
 use shared::id::{Name, RequestId};
 
 use crate::machine::Machine;

@@ -4,9 +4,9 @@ use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
 use bytes::Bytes;
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use dynamo_core::store::{StoreQuery, Ticket};
 use shared::token::PartitionId;
 use shared::wire::Protocol;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::row::Row;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
+use dynamo_core::record::row::Row;
 use dynamo_core::time::LONG_PAUSE_MS;
 use shared::context::Context;
 use shared::error::{Failure, Outcome};

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use dynamo_core::durable::{Durable, NodeIdentity, Recovery, next_boot};
+use dynamo_core::metadata::VersionId;
 use dynamo_core::node::Node;
 use dynamo_core::ring::Ring;
-use dynamo_core::state::VersionId;
 use dynamo_core::time::Now;
 use shared::id::{Boot, ClusterId, Name, NodeId};
 use shared::wire::cluster::Program;

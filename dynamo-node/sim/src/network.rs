@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 
 use crate::fault::Protocols;
 use crate::rng::Rng;

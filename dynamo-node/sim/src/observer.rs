@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::input::Input;
-use dynamo_core::message::{AntiEntropyMessage, Body, Envelope, Held, PurgeMessage};
-use dynamo_core::state::consensus::Consensus;
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{AntiEntropyMessage, Body, Envelope, Held, PurgeMessage};
+use dynamo_core::metadata::consensus::Consensus;
 use dynamo_core::store::{HintBody, LaneOp, OpKind, Ticket, WriteResult};
 use dynamo_core::version::Dot;
 use shared::id::{NodeId, RequestId};

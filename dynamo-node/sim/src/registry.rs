@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use dynamo_core::ids::CallId;
-use dynamo_core::row::Row;
-use dynamo_core::state::{ClusterMetadata, VersionId};
+use dynamo_core::metadata::{ClusterMetadata, VersionId};
+use dynamo_core::record::row::Row;
 use dynamo_core::version::{Dot, VectorClock};
 use shared::id::{NodeId, OperationId};
 use shared::token::PartitionId;

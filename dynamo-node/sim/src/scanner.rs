@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use shared::id::RequestId;
 use shared::key::{Key, Value};
 use shared::token::Token;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use dynamo_core::config::Config;
 use dynamo_core::durable::NodeIdentity;
+use dynamo_core::metadata::{ClusterMetadata, ClusterState, InitialState, Member, Status};
 use dynamo_core::ring::placement::Candidate;
 use dynamo_core::ring::sites::Sites;
-use dynamo_core::state::{ClusterMetadata, ClusterState, InitialState, Member, Status};
 use dynamo_core::version::context::Secret;
 use shared::id::{BucketId, ClusterId};
 use shared::level::Durability;

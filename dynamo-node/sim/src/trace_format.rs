@@ -1,8 +1,8 @@
 //! Formats inputs and effects as short trace lines.
 
-use dynamo_core::effect::Effect;
-use dynamo_core::input::Input;
-use dynamo_core::message::{AntiEntropyMessage, Body, Envelope};
+use dynamo_core::interface::effect::Effect;
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{AntiEntropyMessage, Body, Envelope};
 use dynamo_core::store::{Found, Outcome, StoreOp, StoreQuery};
 
 /// Longest text of one line, in characters.

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::row::Row;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
+use dynamo_core::record::row::Row;
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::{Actor, Dot, context};
 use shared::context::Context;

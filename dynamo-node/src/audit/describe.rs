@@ -1,6 +1,6 @@
 //! Describes admin requests for the audit log, as text and as JSON. Ids are strings in JSON.
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use serde_json::{Map, Value, json};
 use shared::id::Name;
 use shared::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};

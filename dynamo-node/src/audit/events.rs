@@ -1,7 +1,7 @@
 //! Builds audit events from admin requests, their results, refusals and notes.
 
-use dynamo_core::effect::FinalOutcome;
-use dynamo_core::state::ClusterState;
+use dynamo_core::interface::effect::FinalOutcome;
+use dynamo_core::metadata::ClusterState;
 use shared::id::{Boot, Name};
 use shared::wire::admin::{AdminResult, Done};
 use shared::wire::audit::AuditKind;

@@ -31,8 +31,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
 
-use dynamo_core::effect::FinalOutcome;
-use dynamo_core::state::ClusterState;
+use dynamo_core::interface::effect::FinalOutcome;
+use dynamo_core::metadata::ClusterState;
 use dynamo_transport::{Connection, Identity};
 use shared::id::Boot;
 use shared::wire::admin::AdminResult;

@@ -38,7 +38,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::ClusterMetadata;
+use dynamo_core::metadata::ClusterMetadata;
 use shared::error::ErrorCode;
 use shared::id::{BucketId, Name};
 use shared::wire::clients::{Credential, Port};

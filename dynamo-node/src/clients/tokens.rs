@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use std::sync::{Mutex, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::id::Name;
 use shared::wire::access::SecretHash;
 

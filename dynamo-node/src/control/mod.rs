@@ -12,7 +12,7 @@ mod table;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::effect::Reply;
+use dynamo_core::interface::effect::Reply;
 use dynamo_transport::{Connection, Responder};
 use shared::compat::{decode_command, decode_query};
 use shared::error::Failure;

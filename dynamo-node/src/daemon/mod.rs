@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use dynamo_client::findings::viewpoint::summary;
 use dynamo_core::durable::NodeIdentity;
-use dynamo_core::effect::Effects;
 use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::ShardCount;
+use dynamo_core::interface::effect::Effects;
 use dynamo_core::node::Node;
 use dynamo_core::time::Instant;
 use dynamo_transport::{Clock, Credentials, Endpoint, Identity, LinkError, Role, Settings};

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use dynamo_core::state::ClusterMetadata;
+use dynamo_core::metadata::ClusterMetadata;
 use dynamo_transport::files;
 use shared::id::NodeId;
 use tokio::sync::watch;

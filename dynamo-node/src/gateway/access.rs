@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use dynamo_transport::Identity;
 use shared::error::{ErrorCode, Failure};
 use shared::id::Name;

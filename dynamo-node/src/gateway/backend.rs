@@ -9,9 +9,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Next, Retries};
-use dynamo_core::input::Intake;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Intake;
 use shared::error::Failure;
 use shared::id::{BucketId, RequestId};
 use shared::key::Key;

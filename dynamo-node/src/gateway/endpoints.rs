@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::{Member, Status};
+use dynamo_core::metadata::{Member, Status};
 use futures_util::future::join_all;
 use shared::id::NodeId;
 use shared::wire::control::Query;

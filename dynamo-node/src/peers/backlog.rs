@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use dynamo_core::message::Backlog;
+use dynamo_core::interface::message::Backlog;
 use dynamo_transport::QueueDelay;
 use shared::wire::node::SendQueue;
 

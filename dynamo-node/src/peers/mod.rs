@@ -22,7 +22,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use dynamo_core::message::{Backlog, Envelope};
+use dynamo_core::interface::message::{Backlog, Envelope};
 use dynamo_transport::{Connection, Endpoint};
 use shared::id::{Boot, NodeId};
 use shared::wire::Feature;

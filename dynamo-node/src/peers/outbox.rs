@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
-use dynamo_core::message::{Body, Envelope, expiry_ms};
+use dynamo_core::interface::message::{Body, Envelope, expiry_ms};
 use dynamo_transport::{Connection, Urgency};
 use shared::id::NodeId;
 use shared::wire::frame::Traffic;

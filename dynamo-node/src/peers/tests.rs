@@ -1,7 +1,7 @@
 //! Tests of one node's peer table, using real connections to a second node.
 
 use dynamo_core::ids::{OpId, ShardCount};
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_transport::{Authority, Clock, Credentials, Incoming, Settings, Subject, Window};
 use shared::id::ClusterId;
 use shared::wire::{self, Plane};

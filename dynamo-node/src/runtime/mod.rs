@@ -14,12 +14,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::load::Load;
-use dynamo_core::measure::Measure;
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::effect::{Effect, Effects, Reply};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::load::Load;
+use dynamo_core::interface::measure::Measure;
+use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::node::Node;
 use dynamo_core::time;
 use dynamo_transport::Endpoint;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::effect::{Departure, Notice, Service};
+use dynamo_core::interface::effect::{Departure, Notice, Service};
 use shared::wire::status::Liveness;
 
 use super::Runtime;

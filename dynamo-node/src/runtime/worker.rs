@@ -2,11 +2,11 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::{CallId, ShardId};
-use dynamo_core::input::Input;
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::effect::{Effect, Effects, Reply};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::Envelope;
 use dynamo_core::node::Shard;
 use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time::{Instant, Now};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
-use dynamo_core::effect::Reply;
-use dynamo_core::input::Intake;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Intake;
 use dynamo_transport::Responder;
 use shared::key::Value;
 use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};

@@ -6,7 +6,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
-use dynamo_core::input::Intake;
+use dynamo_core::interface::input::Intake;
 use dynamo_transport::Connection;
 use shared::error::Failure;
 use shared::wire::clients::{Credential, Port};

@@ -3,7 +3,7 @@
 //! A peer is disconnected if a message is malformed, or if its sender differs from the node in the
 //! certificate.
 
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_transport::{Connection, Incoming};
 use shared::id::{Name, NodeId};
 
@@ -104,7 +104,7 @@ fn disconnect(connection: &Connection, server: &ServerContext, reason: &str) {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_core::message::{ActorSummary, Digest, NodeInfo};
+    use dynamo_core::interface::message::{ActorSummary, Digest, NodeInfo};
     use shared::id::Boot;
 
     use super::*;

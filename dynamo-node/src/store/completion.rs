@@ -1,7 +1,7 @@
 //! Completions: the results of submitted operations.
 
 use dynamo_core::ids::{ShardCount, ShardId};
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Outcome, StoreFailure, Ticket};
 use shared::level::Durability;

@@ -44,7 +44,7 @@ use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
 
 use dynamo_core::durable::Durable;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Found, StoreOp, StoreQuery, Ticket};
 use shared::id::NodeId;
@@ -191,7 +191,7 @@ impl Store {
     /// The sets and maps that are near a limit of their bucket.
     pub(crate) fn collections_near_limit(
         &self,
-        cluster: &dynamo_core::state::ClusterState,
+        cluster: &dynamo_core::metadata::ClusterState,
         now_ms: u64,
     ) -> Vec<shared::wire::node::LargeCollection> {
         self.state.collections_near_limit(cluster, now_ms)

@@ -78,7 +78,7 @@ pub(super) struct StoreState {
 /// Lets a test decide which rows are on the disk, and when their reads finish.
 #[cfg(test)]
 pub(super) struct SlowDisk {
-    pub(super) is_cold: Box<dyn Fn(&dynamo_core::row::Row) -> bool + Send + Sync>,
+    pub(super) is_cold: Box<dyn Fn(&dynamo_core::record::row::Row) -> bool + Send + Sync>,
     pub(super) wait: Box<dyn Fn() + Send + Sync>,
 }
 

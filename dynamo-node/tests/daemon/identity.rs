@@ -1,6 +1,6 @@
 //! Authentication and authorisation: which callers are rejected, with which errors and counters.
 
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_transport::{Authority, Credentials, Endpoint, LinkError, Settings, Subject};
 use rustix::process::Signal;
 use shared::error::Failure;

@@ -9,7 +9,7 @@ use shared::wire::options::TokenOptions;
 use shared::wire::plan::Author;
 
 use super::refuse;
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 use crate::time::Timestamp;
 
 /// Both are bounded because the metadata is always sent whole.

@@ -18,14 +18,14 @@ use shared::wire::admin::{Done, Init, InitMember};
 use shared::wire::protocol::Protocol;
 
 use crate::context::Context;
-use crate::effect::{Effect, Reply};
 use crate::ids::{CallId, OpId};
-use crate::message::{Body, BootstrapMessage};
-use crate::metadata::durable_state::DurableState;
-use crate::pending::Origin;
+use crate::interface::effect::{Effect, Reply};
+use crate::interface::message::{Body, BootstrapMessage};
+use crate::interface::pending::Origin;
+use crate::metadata::{ClusterMetadata, ClusterState, InitialState, Member, Status};
+use crate::metadata_sync::durable_state::DurableState;
 use crate::ring::placement::Candidate;
 use crate::ring::sites::Sites;
-use crate::state::{ClusterMetadata, ClusterState, InitialState, Member, Status};
 use crate::time::Instant;
 use crate::version::context::Secret;
 

@@ -16,7 +16,7 @@ use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use super::refuse;
 use crate::entropy::Entropy;
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 use crate::view::View;
 
 /// Bounded because the metadata is sent whole, and every node iterates over all buckets for each version.
@@ -188,8 +188,8 @@ mod tests {
     use shared::token::Partitions;
 
     use super::*;
+    use crate::metadata::InitialState;
     use crate::ring::Ring;
-    use crate::state::InitialState;
 
     macro_rules! patch {
         ($($field:ident: $value:expr),+) => {{

@@ -8,7 +8,7 @@ use shared::wire::cluster::Revoked;
 use shared::wire::plan::Author;
 
 use super::refuse;
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 use crate::time::Timestamp;
 
 /// Bounded because the metadata is sent whole. A CA that needs more revocations should be replaced.

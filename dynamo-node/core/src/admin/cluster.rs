@@ -14,7 +14,7 @@ use shared::wire::plan::Author;
 use shared::wire::settings::ClusterConfig;
 
 use super::refuse;
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 use crate::time::Timestamp;
 
 /// Whether the cluster has these settings. Those that are `None` match any.

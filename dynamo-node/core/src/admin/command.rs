@@ -8,7 +8,7 @@ use shared::wire::plan::Author;
 
 use super::{access, buckets, certificates, cluster, staging, upgrade};
 use crate::context::Context;
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 use crate::view::View;
 
 /// Validates a command and applies it to `next`. Returns the response to send once that version is adopted.

@@ -2,7 +2,7 @@
 //!
 //! `command` turns a command into the next metadata version, and `proposals` runs that through consensus. For
 //! ring changes, `plan` previews them, `staging` commits them, and `rebalance` then drives the steps defined in
-//! `state/transition`.
+//! `metadata/transition`.
 
 mod access;
 pub(crate) mod bootstrap;

@@ -8,8 +8,8 @@ use shared::wire::operation::Operation;
 use shared::wire::plan::Change;
 
 use crate::context::Context;
-use crate::message::NodeInfo;
-use crate::state::{ClusterState, Member, Status};
+use crate::interface::message::NodeInfo;
+use crate::metadata::{ClusterState, Member, Status};
 use crate::time::Instant;
 use crate::view::View;
 

@@ -12,9 +12,9 @@ use shared::wire::cluster::Phase;
 use super::readmission::Readmission;
 use super::stall::Stalls;
 use crate::context::Context;
-use crate::message::{Body, Progress, Transfer};
-use crate::state::ClusterState;
-use crate::state::transition::{Cleanup, Participants};
+use crate::interface::message::{Body, Progress, Transfer};
+use crate::metadata::ClusterState;
+use crate::metadata::transition::{Cleanup, Participants};
 use crate::time::Instant;
 use crate::view::View;
 

@@ -7,7 +7,7 @@ use shared::id::BucketId;
 use shared::map::Bucket;
 use shared::quorum::Quorum;
 
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 
 /// The first bucket whose own R or W would exceed the N of `other`, or would stop overlapping under it, and why.
 pub(super) fn incompatible_bucket(

@@ -14,9 +14,9 @@ use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
 use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
-use crate::message::Integrity;
-use crate::state::transition::PlannedChange;
-use crate::state::{ClusterState, VersionId};
+use crate::interface::message::Integrity;
+use crate::metadata::transition::PlannedChange;
+use crate::metadata::{ClusterState, VersionId};
 use crate::time::Now;
 use crate::view::View;
 

@@ -9,8 +9,8 @@ use super::rebalance::is_idle_joiner;
 use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
-use crate::message::{Body, Integrity, Progress, Transfer};
-use crate::state::transition::Transition;
+use crate::interface::message::{Body, Integrity, Progress, Transfer};
+use crate::metadata::transition::Transition;
 use crate::time::{Instant, Now};
 use crate::view::View;
 

@@ -11,7 +11,7 @@ use shared::wire::plan::Change;
 use shared::wire::protocol::Protocol;
 
 use crate::context::Context;
-use crate::state::{ClusterState, Status};
+use crate::metadata::{ClusterState, Status};
 use crate::view::View;
 
 /// Raises the protocol in the next version, if every member supports it.

@@ -6,8 +6,8 @@ use shared::token::PartitionId;
 use super::descent::{SPANS_MAX, children};
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{AntiEntropyMessage, Body, ReadValidity, StreamReply, StreamRequest};
-use crate::pending::{ExchangeStep, PeerRequest, Pending};
+use crate::interface::message::{AntiEntropyMessage, Body, ReadValidity, StreamReply, StreamRequest};
+use crate::interface::pending::{ExchangeStep, PeerRequest, Pending};
 use crate::store::{Found, Span, StoreQuery};
 use crate::view::View;
 

@@ -8,7 +8,7 @@ use shared::token::PartitionId;
 use super::exchange::{Exchange, Plan};
 use super::{AntiEntropy, roots_per_message};
 use crate::context::Context;
-use crate::exchange::Purpose;
+use crate::interface::exchange::Purpose;
 use crate::view::View;
 
 impl AntiEntropy {

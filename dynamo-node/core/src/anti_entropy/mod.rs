@@ -6,7 +6,7 @@
 //! - on demand (`repair`).
 //!
 //! Replicas compare roots, descend where they differ (`descent`), and transfer only differing records. Each
-//! side pulls for itself and notifies the other of differences. Results go to `membership/replicas`,
+//! side pulls for itself and notifies the other of differences. Results go to `peers/replicas`,
 //! `transfer` and `repair`.
 
 mod answer;
@@ -24,16 +24,16 @@ use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
-use crate::backoff::Backoff;
 use crate::context::Context;
-use crate::exchange::{
+use crate::flow_control::backoff::Backoff;
+use crate::flow_control::in_transit::InTransit;
+use crate::flow_control::rate_limit::TokenBucket;
+use crate::ids::OpId;
+use crate::interface::exchange::{
     Compared, ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose, RepairRequest, Report,
 };
-use crate::ids::OpId;
-use crate::in_transit::InTransit;
-use crate::message::{AntiEntropyMessage, Body};
-use crate::pending::{ExchangeStep, Pending};
-use crate::rate_limit::TokenBucket;
+use crate::interface::message::{AntiEntropyMessage, Body};
+use crate::interface::pending::{ExchangeStep, Pending};
 use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
 use crate::view::View;

@@ -11,9 +11,9 @@ use shared::token::PartitionId;
 use shared::wire::repair::Round;
 
 use crate::context::Context;
-use crate::exchange::{Compared, ExchangeProgress, Purpose, Verdict};
-use crate::message::ReadValidity;
-use crate::state::VersionId;
+use crate::interface::exchange::{Compared, ExchangeProgress, Purpose, Verdict};
+use crate::interface::message::ReadValidity;
+use crate::metadata::VersionId;
 use crate::time::Instant;
 use crate::view::View;
 

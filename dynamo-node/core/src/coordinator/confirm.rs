@@ -13,7 +13,7 @@ use shared::wire::rpc::Answer;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::message::{Body, KnownVersion};
+use crate::interface::message::{Body, KnownVersion};
 use crate::time::Instant;
 use crate::view::View;
 

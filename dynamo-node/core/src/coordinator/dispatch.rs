@@ -8,10 +8,10 @@ use super::duplicates::Arrival;
 use super::forward::{Forward, put_of};
 use super::operation::{self, Operation};
 use super::{Coordinator, Entry, Step, confirm, order, refusal, refuse, sites, trace, update};
-use crate::busy::Busy;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
-use crate::input::Intake;
-use crate::row::Row;
+use crate::interface::input::Intake;
+use crate::record::row::Row;
 use crate::view::View;
 
 impl Coordinator {

@@ -16,13 +16,13 @@ use super::order::POLL_MS;
 use super::settings::{Overrides, Settings};
 use super::update::row_of;
 use super::{Event, Step};
-use crate::busy::Busy;
+use crate::collections::small::NodeSet;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::message::{Body, Turn, transfer_ms};
+use crate::interface::message::{Body, Turn, transfer_ms};
+use crate::record::row::Row;
 use crate::ring::preference::PreferenceList;
-use crate::row::Row;
-use crate::small::NodeSet;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -13,9 +13,9 @@ use super::reading::shown;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::message::{Body, Held};
+use crate::interface::message::{Body, Held};
+use crate::record::row::Row;
 use crate::record::{Entry, Item, Record};
-use crate::row::Row;
 use crate::time::{Instant, Timestamp};
 use crate::view::View;
 

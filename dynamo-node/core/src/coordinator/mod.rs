@@ -35,13 +35,13 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::wire::rpc::Response;
 
-use crate::busy::Busy;
+use crate::collections::in_flight::InFlight;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
-use crate::effect::Notice;
 use crate::ids::OpId;
-use crate::in_flight::InFlight;
-use crate::measure::Kind;
-use crate::message::{Body, Held, KnownVersion, ReadValidity, ScanBatch, VoteReply};
+use crate::interface::effect::Notice;
+use crate::interface::measure::Kind;
+use crate::interface::message::{Body, Held, KnownVersion, ReadValidity, ScanBatch, VoteReply};
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::version::Stamp;
@@ -251,7 +251,7 @@ impl Coordinator {
 
     /// Ends the in-flight puts of a corrupt row with an unknown outcome. Repair may replace the row from
     /// owners that they have not reached, so they would count a lost copy.
-    pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
+    pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::record::row::Row) {
         if let Some(op) = self.updates.turn_of(row) {
             self.deliver(cx, view, op, Event::Corrupt);
         }

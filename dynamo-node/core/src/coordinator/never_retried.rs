@@ -5,7 +5,7 @@
 
 use shared::id::RequestId;
 
-use crate::small::SmallSet;
+use crate::collections::small::SmallSet;
 
 /// The table size per shard. A collision overwrites the older put.
 const SLOTS: usize = 1 << 16;

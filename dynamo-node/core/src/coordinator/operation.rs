@@ -17,7 +17,7 @@ use super::update::{Converge, Delegate, Proposer};
 use super::{Event, RequestParams, Step, intake};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::measure::Kind;
+use crate::interface::measure::Kind;
 use crate::time::Instant;
 use crate::view::View;
 

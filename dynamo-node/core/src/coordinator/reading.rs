@@ -5,8 +5,8 @@ use shared::wire::client::{self, Got};
 use shared::wire::types::DataType;
 
 use crate::context::Context;
+use crate::record::row::Row;
 use crate::record::{Record, Sibling};
-use crate::row::Row;
 use crate::time::Timestamp;
 use crate::version::{Dot, context};
 use crate::view::View;

@@ -4,7 +4,7 @@ use shared::error::Failure;
 use shared::wire::rpc::Verb;
 
 use crate::context::Context;
-use crate::effect::{Departure, Service};
+use crate::interface::effect::{Departure, Service};
 use crate::view::View;
 
 /// The failure of a client's request, unless this node serves it. Clients of every release then try another node.

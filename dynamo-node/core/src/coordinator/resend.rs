@@ -10,7 +10,7 @@ use shared::id::NodeId;
 
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::transfer_ms;
+use crate::interface::message::transfer_ms;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -6,8 +6,8 @@ use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::update::Convergent;
 
-use crate::state::ClusterState;
-use crate::state::quorums::Quorums;
+use crate::metadata::ClusterState;
+use crate::metadata::quorums::Quorums;
 
 /// The effective settings of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use shared::id::NodeId;
 use shared::wire::rpc::Verb;
 
 use crate::context::Context;
+use crate::record::row::Row;
 use crate::ring::phase::majority_of;
-use crate::row::Row;
 use crate::view::View;
 
 /// The failure of a data request in a site that is being added or removed.

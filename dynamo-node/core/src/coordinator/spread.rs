@@ -7,12 +7,12 @@ use shared::wire::frame::Traffic;
 use smallvec::SmallVec;
 
 use super::settings::Settings;
-use crate::busy::Busy;
+use crate::collections::small::{NodeMap, NodeSet};
 use crate::context::Context;
+use crate::context::busy::Busy;
+use crate::metadata::ClusterState;
+use crate::metadata::quorums::Quorums;
 use crate::ring::preference::{PreferenceList, Target};
-use crate::small::{NodeMap, NodeSet};
-use crate::state::ClusterState;
-use crate::state::quorums::Quorums;
 use crate::tally::{Tallies, Verdict};
 use crate::view::View;
 

@@ -6,8 +6,8 @@ use shared::token::PartitionId;
 use shared::wire::rpc::Answer;
 
 use crate::context::Context;
-use crate::measure::{Ending, Kind, Measure};
-use crate::row::Row;
+use crate::interface::measure::{Ending, Kind, Measure};
+use crate::record::row::Row;
 use crate::tally::Verdict;
 use crate::time::Instant;
 

@@ -8,8 +8,8 @@ use shared::wire::slowlog::Timing;
 
 use super::Event;
 use crate::context::Context;
-use crate::measure::Observed;
-use crate::message::Body;
+use crate::interface::measure::Observed;
+use crate::interface::message::Body;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -13,9 +13,9 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
 use crate::context::{Caller, Context};
-use crate::message::{Held, ReadValidity};
+use crate::interface::message::{Held, ReadValidity};
 use crate::record::Record;
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::time::{Instant, Now};
 use crate::version::Dot;
 use crate::view::View;

@@ -3,7 +3,7 @@
 use shared::error::{Failure, Outcome};
 use shared::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 
-use crate::input::Intake;
+use crate::interface::input::Intake;
 
 /// The delay before each retry. Their sum is about the time that failure detection takes.
 const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
@@ -96,7 +96,9 @@ impl Retries {
             Failure::Busy { .. } if left_ms < FINISH_MS => false,
             // A write that may have begun should finish.
             Failure::Busy { .. }
-                if !self.is_pipelined && self.unknown.is_none() && !crate::busy::lacks_memory(&failure) =>
+                if !self.is_pipelined
+                    && self.unknown.is_none()
+                    && !crate::context::busy::lacks_memory(&failure) =>
             {
                 self.pauses < 3 && left_ms + BUSY_RETRY_MS > self.request.timeout_ms.into()
             }

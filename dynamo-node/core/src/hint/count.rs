@@ -1,7 +1,7 @@
 //! The total number of hints on this node. A leaving node is released only by a count that nothing has outdated.
 
 use crate::context::{Context, HintGeneration};
-use crate::pending::{HandoffStep, Pending};
+use crate::interface::pending::{HandoffStep, Pending};
 use crate::store::StoreQuery;
 use crate::time::Instant;
 

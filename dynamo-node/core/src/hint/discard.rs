@@ -9,7 +9,7 @@ use shared::id::NodeId;
 use shared::wire::hint::HintDrop;
 
 use crate::context::Context;
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::tally::{Tallies, Verdict};
 use crate::time::Now;
 use crate::view::View;

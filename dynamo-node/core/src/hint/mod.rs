@@ -16,13 +16,13 @@ use std::collections::BTreeMap;
 use shared::id::NodeId;
 use shared::level::Durability;
 
-use crate::backoff::Backoff;
 use crate::context::{Context, HintGeneration};
-use crate::effect::Notice;
+use crate::flow_control::backoff::Backoff;
 use crate::ids::OpId;
-use crate::membership::BACKLOG_MIN;
-use crate::message::Body;
-use crate::pending::HandoffStep;
+use crate::interface::effect::Notice;
+use crate::interface::message::Body;
+use crate::interface::pending::HandoffStep;
+use crate::peers::BACKLOG_MIN;
 use crate::store::{Found, Outcome};
 use crate::time::{Instant, Now};
 use crate::view::View;

@@ -4,7 +4,7 @@ use shared::id::NodeId;
 
 use super::discard::Discard;
 use super::handoff::Handoff;
-use crate::state::ClusterState;
+use crate::metadata::ClusterState;
 use crate::time::{Instant, Now};
 use crate::view::View;
 

@@ -3,10 +3,10 @@
 use shared::token::PartitionId;
 
 use super::{Caller, Effects, Members, Node, Notice, Now, Purger, cx, view};
-use crate::exchange::ExchangeResult;
-use crate::input::Intake;
-use crate::input::shard_of_request;
-use crate::pending::AfterSync;
+use crate::interface::exchange::ExchangeResult;
+use crate::interface::input::Intake;
+use crate::interface::input::shard_of_request;
+use crate::interface::pending::AfterSync;
 use crate::store::TokenRange;
 
 impl Node {

@@ -4,9 +4,9 @@ use shared::error::Failure;
 use shared::level::Durability;
 
 use super::{Effects, Node, Notice, Now, Purger, Reply, Ticket, cx, view};
-use crate::message::Body;
-use crate::pending::{AfterSync, Pending};
-use crate::state::consensus::Consensus;
+use crate::interface::message::Body;
+use crate::interface::pending::{AfterSync, Pending};
+use crate::metadata::consensus::Consensus;
 use crate::store::{Found, Outcome, StoreFailure};
 
 impl Node {

@@ -8,9 +8,9 @@ use shared::wire::node::NodeReport;
 use shared::wire::plan::Author;
 
 use super::{Node, cx, view};
-use crate::effect::{Effects, Notice, Reply, Service};
 use crate::ids::CallId;
-use crate::message::Body;
+use crate::interface::effect::{Effects, Notice, Reply, Service};
+use crate::interface::message::Body;
 use crate::query::{self, background, stored};
 use crate::store::Found;
 use crate::time::Now;

@@ -6,8 +6,8 @@ use shared::id::NodeId;
 
 use super::{Effects, Node, Now, cx, view};
 use crate::coordinator::deadline::left_ms;
-use crate::message::Body;
-use crate::state::VersionId;
+use crate::interface::message::Body;
+use crate::metadata::VersionId;
 use crate::time::Instant;
 
 /// Further requests are dropped.

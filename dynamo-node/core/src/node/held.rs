@@ -6,7 +6,7 @@ use shared::wire::rpc::{Request, Verb};
 
 use crate::config::Config;
 use crate::ids::CallId;
-use crate::input::Intake;
+use crate::interface::input::Intake;
 use crate::time::Instant;
 
 /// Further requests to one shard are refused.

@@ -2,9 +2,9 @@
 //! daemon logs it and keeps serving.
 
 use super::{Effects, Node, Notice, view};
-use crate::effect::Effect;
-use crate::state::ClusterState;
-use crate::state::invariants::Invariant;
+use crate::interface::effect::Effect;
+use crate::metadata::ClusterState;
+use crate::metadata::invariants::Invariant;
 
 impl Node {
     /// Runs when a metadata version has become current. It visits every partition.

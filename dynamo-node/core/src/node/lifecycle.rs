@@ -7,10 +7,10 @@ use super::{
     Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{EvictionNotice, PersistentState};
-use crate::effect::{Departure, Effect};
-use crate::membership::Start;
-use crate::message::{Body, BootstrapMessage};
-use crate::pending::{AfterSync, Origin, Pending, PendingTable};
+use crate::interface::effect::{Departure, Effect};
+use crate::interface::message::{Body, BootstrapMessage};
+use crate::interface::pending::{AfterSync, Origin, Pending, PendingTable};
+use crate::peers::Start;
 
 impl Node {
     /// Resumes from the persisted node state.

@@ -6,14 +6,14 @@ use shared::token::PartitionId;
 use super::progress::{StoreWrites, progress};
 use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, view};
 use crate::durable::{EvictionNotice, PersistentState};
-use crate::input::shard_of_body;
-use crate::membership::Start;
-use crate::message::{
+use crate::interface::input::shard_of_body;
+use crate::interface::message::{
     AntiEntropyMessage, BootstrapMessage, Delta, Digest, Envelope, Progress, PurgeMessage, Transfer,
 };
-use crate::metadata::{acceptor, gossip, storage_id};
-use crate::pending::{AfterSync, Origin};
-use crate::state::consensus::Consensus;
+use crate::interface::pending::{AfterSync, Origin};
+use crate::metadata::consensus::Consensus;
+use crate::metadata_sync::{acceptor, gossip, storage_id};
+use crate::peers::Start;
 use crate::view::View;
 
 impl Node {

@@ -31,37 +31,37 @@ use crate::admin::bootstrap::Bootstrap;
 use crate::admin::proposals::witness::Witness;
 use crate::admin::proposals::{Proposals, base_of};
 use crate::admin::rebalance::Rebalance;
-use crate::admission::Admission;
 use crate::anti_entropy::AntiEntropy;
 use crate::config::Config;
+use crate::context::pacing::Admission;
 use crate::context::{Caller, Context};
 use crate::coordinator::Coordinator;
 use crate::durable::{Durable, EvictionNotice, NodeIdentity, Recovery};
-use crate::effect::{Effect, Effects, Notice, Reply, Service};
 use crate::entropy::Entropy;
 use crate::hint::Hints;
 use crate::ids::Ids;
-use crate::input::Input;
-use crate::membership::{
+use crate::interface::effect::{Effect, Effects, Notice, Reply, Service};
+use crate::interface::input::Input;
+use crate::interface::message::Body;
+use crate::interface::pending::PendingTable;
+use crate::metadata::ClusterMetadata;
+use crate::metadata::consensus::Base;
+use crate::metadata_sync::durable_state::DurableState;
+use crate::metadata_sync::gossip::{Gossip, GossipState};
+use crate::metadata_sync::learning::Learning;
+use crate::metadata_sync::relocation::Relocation;
+use crate::metadata_sync::settlement::Settlement;
+use crate::metadata_sync::storage_id::StorageIdRegistration;
+use crate::peers::{
     Addresses, Backlogs, Clocks, DepartureDrain, Distances, Incarnations, LivenessTable, Members,
     MembershipCheck, Replicas, Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs,
     WaitingNodes,
 };
-use crate::message::Body;
-use crate::metadata::durable_state::DurableState;
-use crate::metadata::gossip::{Gossip, GossipState};
-use crate::metadata::learning::Learning;
-use crate::metadata::relocation::Relocation;
-use crate::metadata::settlement::Settlement;
-use crate::metadata::storage_id::StorageIdRegistration;
-use crate::pending::PendingTable;
 use crate::purge::Purger;
 use crate::query::meter::Meter;
+use crate::record::row::Row;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
-use crate::row::Row;
-use crate::state::ClusterMetadata;
-use crate::state::consensus::Base;
 use crate::store::Ticket;
 use crate::time::{Instant, Now, Timestamp};
 use crate::transfer::Transfers;
@@ -150,7 +150,7 @@ macro_rules! cx {
             corrupt_rows: &mut $node.corrupt_rows,
             disk_us: 0,
             earlier_acknowledgements: Vec::new(),
-            timing: $crate::measure::Observed::default(),
+            timing: $crate::interface::measure::Observed::default(),
             final_for: None,
             answered: smallvec::SmallVec::new(),
         }

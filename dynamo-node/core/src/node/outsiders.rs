@@ -6,13 +6,13 @@ use shared::id::NodeId;
 
 use super::{Effects, Node, Notice, Now, cx, known, view};
 use crate::durable::EvictionNotice;
-use crate::effect::Effect;
-use crate::membership::{Rivals, Start};
-use crate::message::{Body, Delta, Digest, Envelope};
-use crate::metadata::gossip::{self, Gossip, GossipState, Relation};
-use crate::metadata::learning::eviction_notice;
-use crate::pending::Origin;
-use crate::state::{ClusterMetadata, ClusterState, VersionId};
+use crate::interface::effect::Effect;
+use crate::interface::message::{Body, Delta, Digest, Envelope};
+use crate::interface::pending::Origin;
+use crate::metadata::{ClusterMetadata, ClusterState, VersionId};
+use crate::metadata_sync::gossip::{self, Gossip, GossipState, Relation};
+use crate::metadata_sync::learning::eviction_notice;
+use crate::peers::{Rivals, Start};
 
 impl Node {
     /// Whether to drop a message. It then does not show that its sender is alive either.

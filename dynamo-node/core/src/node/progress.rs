@@ -2,10 +2,10 @@
 
 use super::shard::Shard;
 use crate::context::{Context, HintGeneration};
-use crate::effect::Departure;
 use crate::hint::Hints;
-use crate::message::Progress;
-use crate::pending::{HandoffStep, Pending};
+use crate::interface::effect::Departure;
+use crate::interface::message::Progress;
+use crate::interface::pending::{HandoffStep, Pending};
 use crate::transfer::Transfers;
 use crate::view::View;
 

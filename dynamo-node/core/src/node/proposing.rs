@@ -3,7 +3,7 @@
 use super::progress::{StoreWrites, progress};
 use super::{Effects, Node, Now, cx, view};
 use crate::admin::proposals::Purpose;
-use crate::metadata::acceptor;
+use crate::metadata_sync::acceptor;
 
 impl Node {
     /// Advances metadata proposals. Admin requests go first, then ring change steps, storage id registration,

@@ -1,9 +1,9 @@
 //! Starts and stops serving clients, as this node's membership changes.
 
 use super::{Effects, Node, Notice, Now, cx};
-use crate::effect::Service;
-use crate::membership::MembershipCheck;
-use crate::message::{Body, Envelope};
+use crate::interface::effect::Service;
+use crate::interface::message::{Body, Envelope};
+use crate::peers::MembershipCheck;
 
 impl Node {
     /// Whether this member serves clients.

@@ -3,7 +3,7 @@
 //! The garbage index is read in passes, page by page. A record may be purged once a pass finds it unchanged after the grace
 //! period. The index also lists records that have yet to expire, so a pass may span several rounds.
 
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::store::{Purgeable, Purged};
 use crate::time::Instant;
 

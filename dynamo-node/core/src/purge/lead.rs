@@ -17,9 +17,9 @@ use shared::token::PartitionId;
 
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, PurgeMessage};
-use crate::pending::{Pending, PurgeStep};
-use crate::row::Row;
+use crate::interface::message::{Body, PurgeMessage};
+use crate::interface::pending::{Pending, PurgeStep};
+use crate::record::row::Row;
 use crate::store::{Purgeable, Purged, StoreQuery};
 use crate::time::Instant;
 use crate::view::View;

@@ -5,8 +5,8 @@ use shared::id::NodeId;
 use shared::level::Durability;
 
 use crate::context::Context;
-use crate::message::{Body, PurgeMessage};
-use crate::pending::{Pending, PurgeStep};
+use crate::interface::message::{Body, PurgeMessage};
+use crate::interface::pending::{Pending, PurgeStep};
 use crate::store::{OpKind, Purged, StoreOp, StoreQuery};
 use crate::view::View;
 

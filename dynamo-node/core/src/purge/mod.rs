@@ -22,9 +22,9 @@ use shared::wire::node::PurgeBlocker;
 use shared::wire::repair::{HeldUp, Reaping};
 
 use crate::context::Context;
-use crate::message::PurgeMessage;
-use crate::pending::{Pending, PurgeStep};
-use crate::row::Row;
+use crate::interface::message::PurgeMessage;
+use crate::interface::pending::{Pending, PurgeStep};
+use crate::record::row::Row;
 use crate::store::{Found, Outcome, Raised, StoreOp, WriteResult};
 use crate::time::Instant;
 use crate::view::View;

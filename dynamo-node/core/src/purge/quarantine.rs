@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use shared::token::PartitionId;
 
 use crate::context::Context;
-use crate::effect::Notice;
-use crate::pending::{Pending, PurgeStep};
-use crate::row::Row;
+use crate::interface::effect::Notice;
+use crate::interface::pending::{Pending, PurgeStep};
+use crate::record::row::Row;
 use crate::store::{Quarantine, QuarantineProgress, StoreOp, StoreQuery};
 use crate::view::View;
 

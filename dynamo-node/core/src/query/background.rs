@@ -12,7 +12,7 @@ use shared::wire::repair::{Task, TaskKind};
 
 use super::cluster::bytes_per_partition;
 use super::meter::Reading;
-use crate::admission::{self, Throttle};
+use crate::context::pacing::{self, Throttle};
 use crate::time::Instant;
 use crate::transfer::Transfers;
 use crate::view::View;
@@ -30,9 +30,9 @@ pub(crate) fn status(
     let mut status = BackgroundStatus::new(view.members.me, name.clone());
     (status.percent, status.p99_us) = (throttle.percent, throttle.p99_us);
     status.limit = match throttle.limit {
-        admission::Limit::None => Limit::Hardware,
-        admission::Limit::Maximum => Limit::Maximum { percent: throttle.percent },
-        admission::Limit::Objective => Limit::Objective {
+        pacing::Limit::None => Limit::Hardware,
+        pacing::Limit::Maximum => Limit::Maximum { percent: throttle.percent },
+        pacing::Limit::Objective => Limit::Objective {
             p99_us: throttle.p99_us,
             objective_ms: settings.latency_objective_ms,
             node: name.to_string(),

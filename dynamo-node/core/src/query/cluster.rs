@@ -9,10 +9,10 @@ use shared::wire::operation::Operation;
 
 use crate::admin::rebalance::Rebalance;
 use crate::context::Context;
-use crate::membership::liveness::PeerSnapshot;
+use crate::metadata::{ClusterState, Member, Status};
+use crate::peers::liveness::PeerSnapshot;
 use crate::ring::placement::Candidate;
 use crate::ring::sites::Sites;
-use crate::state::{ClusterState, Member, Status};
 use crate::view::View;
 
 /// Everything except the replica lists.

@@ -8,7 +8,7 @@ use shared::wire::status::{DrainStatus, Whoami};
 
 use super::Sources;
 use crate::context::Context;
-use crate::effect::Service;
+use crate::interface::effect::Service;
 use crate::view::View;
 
 /// `hints` has the store's count for each owner. The runtime adds the measurements and the store's status.

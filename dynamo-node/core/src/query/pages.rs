@@ -10,8 +10,8 @@ use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue};
 use shared::wire::types::DataType;
 
 use crate::context::Context;
+use crate::record::row::Row;
 use crate::record::{Record, Sibling};
-use crate::row::Row;
 use crate::store::{QuarantineEntry, StoreQuery};
 use crate::time::Timestamp;
 use crate::view::View;

@@ -7,9 +7,9 @@ use shared::wire::scan::{RecordPage, RecordScan, ScannedRecord};
 
 use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response};
-use crate::effect::Reply;
 use crate::ids::CallId;
-use crate::pending::Pending;
+use crate::interface::effect::Reply;
+use crate::interface::pending::Pending;
 use crate::record::Record;
 use crate::store::{CHUNK_RECORDS_MAX, Found, ScanChunk, ScanEntry, StoreQuery, TokenRange};
 use crate::view::View;

@@ -12,8 +12,10 @@ mod history;
 mod merge;
 mod mint;
 mod propose;
+pub mod row;
 mod summary;
 mod typed;
+pub mod update;
 mod votes;
 
 use std::fmt;
@@ -26,7 +28,7 @@ use shared::map::ConflictPolicy;
 use shared::wire::conflict::Circumstances;
 use shared::wire::protocol::DemandSince;
 
-use crate::small::SmallMap;
+use crate::collections::small::SmallMap;
 use crate::time::Timestamp;
 use crate::version::context::CausalContext;
 use crate::version::{Actor, Dot, Stamp, VectorClock};

@@ -9,7 +9,7 @@ use shared::wire::repair::{Scope, Task, TaskKind};
 
 use super::new_task;
 use crate::context::Context;
-use crate::exchange::{RepairRequest, Report};
+use crate::interface::exchange::{RepairRequest, Report};
 use crate::view::View;
 
 /// The maximum partitions in one exchange.

@@ -17,10 +17,10 @@ use shared::wire::repair::{Scope, Task, TaskKind};
 use shared::wire::rpc::{Request, Verb};
 
 use crate::context::Context;
-use crate::exchange::{RepairRequest, Report};
 use crate::ids::CallId;
-use crate::pending::RepairStep;
-use crate::row::Row;
+use crate::interface::exchange::{RepairRequest, Report};
+use crate::interface::pending::RepairStep;
+use crate::record::row::Row;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Now, Timestamp};
 use crate::view::View;

@@ -8,10 +8,10 @@ use shared::key::Key;
 use shared::wire::admin::Done;
 
 use crate::context::Context;
-use crate::effect::Reply;
 use crate::ids::CallId;
-use crate::pending::{Pending, RepairStep};
-use crate::row::Row;
+use crate::interface::effect::Reply;
+use crate::interface::pending::{Pending, RepairStep};
+use crate::record::row::Row;
 use crate::store::{StoreFailure, StoreOp};
 
 /// The maximum concurrent deletions.

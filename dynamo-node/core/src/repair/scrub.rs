@@ -9,8 +9,8 @@ use shared::wire::repair::{Scope, Task, TaskKind};
 
 use super::new_task;
 use crate::context::Context;
-use crate::pending::{Pending, RepairStep};
-use crate::row::Row;
+use crate::interface::pending::{Pending, RepairStep};
+use crate::record::row::Row;
 use crate::store::{Found, Outcome, StoreFailure, StoreOp, StoreQuery};
 use crate::time::Instant;
 use crate::view::View;

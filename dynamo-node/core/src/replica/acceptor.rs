@@ -3,11 +3,11 @@
 use shared::error::Failure;
 use shared::id::NodeId;
 
-use crate::busy::Busy;
 use crate::context::Context;
-use crate::measure::{Kind, Measure};
-use crate::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
-use crate::pending::{Pending, VoteKind, VoteStep};
+use crate::context::busy::Busy;
+use crate::interface::measure::{Kind, Measure};
+use crate::interface::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
+use crate::interface::pending::{Pending, VoteKind, VoteStep};
 use crate::record::{Encoded, Motion, Record};
 use crate::store::{Found, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
 use crate::view::View;

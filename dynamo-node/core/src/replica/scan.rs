@@ -7,8 +7,10 @@ use shared::key::Value;
 use shared::token::{PartitionId, Token, leaf_ends, leaf_of};
 
 use crate::context::Context;
-use crate::message::{Body, ReadValidity, ReplicaStatus, ScanBatch, ScanDetail, ScanRead, ScanSource};
-use crate::pending::{Pending, ScanStep};
+use crate::interface::message::{
+    Body, ReadValidity, ReplicaStatus, ScanBatch, ScanDetail, ScanRead, ScanSource,
+};
+use crate::interface::pending::{Pending, ScanStep};
 use crate::record::{Content, Record};
 use crate::store::{
     CHUNK_RECORDS_MAX, Found, Outcome, ScanChunk, Span, StoreFailure, StoreQuery, TokenRange, WithRecords,

@@ -16,8 +16,8 @@ use super::span::Span;
 use super::types::{QuarantineEntry, TokenRange};
 use super::verify::verify_page;
 use super::view::{Corrupt, HintBody, StoreView, held, with_hints};
+use crate::record::row::Row;
 use crate::record::{Garbage, Record, RecordHash};
-use crate::row::Row;
 use crate::time::Timestamp;
 
 pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corrupt> {

@@ -10,8 +10,8 @@ use shared::wire::conflict::ConflictNote;
 
 use super::types::{PurgeEpoch, QuarantineEntry};
 use super::view::HintBody;
+use crate::record::row::Row;
 use crate::record::{Encoded, Garbage, Record, RecordHash};
-use crate::row::Row;
 
 pub const LEAVES: u32 = 1 << LEAF_BITS;
 

@@ -10,8 +10,8 @@ use super::change::Change;
 use super::op::{Done, Minters, WriteResult, put_hint, put_object};
 use super::types::StoreFailure;
 use super::view::{HintBody, StoreView, joined, with_hints};
+use crate::record::row::Row;
 use crate::record::{Applied, Bounds, Losses, Minted, Record, RecordTooLarge, UpdateBatch, Write};
-use crate::row::Row;
 use crate::version::Actor;
 use crate::version::actor::Minter;
 

@@ -11,8 +11,8 @@ use super::op::Purged;
 use super::page::RecordPage;
 use super::scan::ScanChunk;
 use super::types::{PurgeEpoch, QuarantineEntry};
+use crate::record::row::Row;
 use crate::record::{Record, RecordHash};
-use crate::row::Row;
 
 /// A hint's row, the record to deliver, and the purge epoch before the read.
 pub type Hint = (Row, Option<Arc<Record>>, u64);

@@ -13,8 +13,8 @@ use super::scan::{IndexedKeys, ScanFilter};
 use super::span::Span;
 use super::types::{PurgeEpoch, QuarantineEntry, TokenRange};
 use super::view::{Corrupt, HintBody, Hinted, StoreView, Stored};
+use crate::record::row::Row;
 use crate::record::{Garbage, Record, RecordHash};
-use crate::row::Row;
 
 /// All contents of a store, except the node's own persistent state.
 #[derive(Debug, Clone, Default)]

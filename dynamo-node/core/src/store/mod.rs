@@ -50,7 +50,7 @@ use shared::token::{PartitionId, Token};
 
 use crate::durable::PersistentState;
 pub use crate::ids::Ticket;
-use crate::row::Row;
+use crate::record::row::Row;
 
 /// A request from the core to the store.
 ///

@@ -18,8 +18,8 @@ pub use super::removal::repair_leaf;
 use super::removal::{drop_object, purge, sum_of_leaf};
 use super::types::{StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined};
+use crate::record::row::Row;
 use crate::record::{Bounds, Encoded, Losses, Motion, Record, RecordHash, UpdateBatch, Write};
-use crate::row::Row;
 use crate::version::actor::Minter;
 use crate::version::{Actor, Dot, Stamp};
 

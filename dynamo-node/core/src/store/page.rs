@@ -5,8 +5,8 @@ use shared::token::PartitionId;
 
 use super::span::Span;
 use super::view::{Corrupt, StoreView};
+use crate::record::row::Row;
 use crate::record::{Encoded, RecordHash};
-use crate::row::Row;
 
 /// A request for one page.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

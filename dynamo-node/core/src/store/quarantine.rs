@@ -13,7 +13,7 @@ use super::op::Minters;
 use super::sweep::{Sweep, sweep};
 use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined};
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::time::Timestamp;
 
 /// One step of quarantining a partition.

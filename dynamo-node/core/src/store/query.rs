@@ -8,7 +8,7 @@ use super::scan::{ScanFilter, WithRecords};
 use super::span::Span;
 use super::types::TokenRange;
 use crate::record::RecordHash;
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::time::Timestamp;
 
 /// The garbage index entries examined per requested row. Most may be values that have yet to expire, so this

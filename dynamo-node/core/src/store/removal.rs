@@ -8,8 +8,8 @@ use super::change::{Change, leaf_ends, leaf_of, leaf_share};
 use super::op::{Done, Purged, WriteResult, put_object};
 use super::types::StoreFailure;
 use super::view::StoreView;
+use crate::record::row::Row;
 use crate::record::{Record, RecordHash};
-use crate::row::Row;
 
 /// Purges a row, unless the store is below the confirmed epoch or the record has changed. The next round then
 /// retries.

@@ -8,8 +8,8 @@ use shared::token::{Partitions, Token};
 
 use super::types::TokenRange;
 use super::view::{Corrupt, HintBody, StoreView, Stored};
+use crate::record::row::Row;
 use crate::record::{Record, Summary};
-use crate::row::Row;
 
 /// The maximum records in one read.
 pub(crate) const CHUNK_RECORDS_MAX: usize = 128;

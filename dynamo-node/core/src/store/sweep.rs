@@ -12,7 +12,7 @@ use super::op::Minters;
 use super::removal::sum_of_leaf;
 use super::types::{StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, Stored};
-use crate::row::Row;
+use crate::record::row::Row;
 
 /// One step of deleting a partition's objects.
 #[derive(Debug, Clone, PartialEq)]

@@ -8,7 +8,7 @@ use super::change::{leaf_of, leaf_share};
 use super::found::Found;
 use super::types::TokenRange;
 use super::view::{Corrupt, StoreView, Stored};
-use crate::row::Row;
+use crate::record::row::Row;
 
 pub(super) fn verify_page(
     store: &impl StoreView,

@@ -10,8 +10,8 @@ use shared::wire::conflict::ConflictNote;
 use super::scan::{IndexedKeys, ScanFilter};
 use super::span::Span;
 use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
+use crate::record::row::Row;
 use crate::record::{Encoded, Garbage, Record, RecordHash};
-use crate::row::Row;
 
 /// The description of an unreadable row.
 #[derive(Debug, Clone, PartialEq, Eq)]

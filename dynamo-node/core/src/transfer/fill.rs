@@ -10,7 +10,7 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
-use crate::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
+use crate::interface::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
 use crate::ring::phase::{Placed, majority_of};
 use crate::time::Instant;
 use crate::view::View;

@@ -14,12 +14,12 @@ use shared::token::PartitionId;
 use shared::wire::operation::{Transfer as Shown, TransferStage};
 
 use crate::context::Context;
-use crate::effect::Notice;
-use crate::exchange::{ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose};
 use crate::ids::OpId;
-use crate::message::{Body, Progress, Transfer};
-use crate::pending::Pending;
-use crate::state::ClusterState;
+use crate::interface::effect::Notice;
+use crate::interface::exchange::{ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose};
+use crate::interface::message::{Body, Progress, Transfer};
+use crate::interface::pending::Pending;
+use crate::metadata::ClusterState;
 use crate::store::{StoreQuery, Swept};
 use crate::time::Instant;
 use crate::view::View;

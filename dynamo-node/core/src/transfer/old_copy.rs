@@ -8,10 +8,10 @@ use shared::token::PartitionId;
 
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, Transfer};
-use crate::pending::Pending;
+use crate::interface::message::{Body, Transfer};
+use crate::interface::pending::Pending;
+use crate::record::row::Row;
 use crate::ring::phase::Placed;
-use crate::row::Row;
 use crate::store::{StoreOp, StoreQuery, Sweep, Swept};
 use crate::time::Instant;
 use crate::view::View;

@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Actor, Dot};
-use crate::small::SmallMap;
+use crate::collections::small::SmallMap;
 use crate::time::Timestamp;
 
 /// The causal order of two clocks.

@@ -11,7 +11,7 @@ use shared::wire::protocol::{decode_plain, with_plain};
 
 use super::superseded::Superseded;
 use super::{Dot, Stamp, VectorClock};
-use crate::small::SmallSet;
+use crate::collections::small::SmallSet;
 
 /// The MAC key for contexts: 256 random bits, generated at bootstrap.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use dynamo_core::effect::Reply;
 use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use shared::context::Context;
 use shared::id::{BucketId, NodeId, RequestId};
 use shared::key::{Key, Value};

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 
 use dynamo_core::config::Config;
 use dynamo_core::durable::{Durable, NodeIdentity, Recovery};
-use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::{CallId, ShardCount};
-use dynamo_core::input::{Input, shard_of_body};
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::effect::{Effect, Effects, Reply};
+use dynamo_core::interface::input::{Input, shard_of_body};
+use dynamo_core::interface::message::Envelope;
+use dynamo_core::metadata::ClusterMetadata;
 use dynamo_core::node::Node;
-use dynamo_core::state::ClusterMetadata;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{MemoryStore, Outcome, StoreOp, Ticket, answer, run};
 use dynamo_core::time::{Instant, Now, Timestamp};

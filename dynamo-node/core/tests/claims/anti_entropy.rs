@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::config::Config;
-use dynamo_core::message::{AntiEntropyMessage, Body};
-use dynamo_core::row::Row;
+use dynamo_core::interface::message::{AntiEntropyMessage, Body};
+use dynamo_core::record::row::Row;
 use dynamo_core::store::Change;
 use dynamo_core::store::change::leaf_of;
 use proptest::prelude::*;

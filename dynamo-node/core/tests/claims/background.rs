@@ -3,8 +3,8 @@
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::config::Config;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::message::{AntiEntropyMessage, Body};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{AntiEntropyMessage, Body};
 use shared::id::RequestId;
 use shared::quorum::Quorum;
 use shared::wire::admin::{BucketExpects, Done};

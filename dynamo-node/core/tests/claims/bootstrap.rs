@@ -1,8 +1,8 @@
 //! Cluster bootstrap, and messages that race with it.
 
 use crate::fixture::Fixture;
-use dynamo_core::message::{Body, BootstrapMessage, Delta, Envelope};
-use dynamo_core::state::ClusterMetadata;
+use dynamo_core::interface::message::{Body, BootstrapMessage, Delta, Envelope};
+use dynamo_core::metadata::ClusterMetadata;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;

@@ -1,9 +1,9 @@
 //! Decoders return a message or an error for any input, and no decoded message stops a node from serving.
 
 use crate::fixture::Fixture;
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::message::{Body, Envelope};
+use dynamo_core::metadata::ClusterMetadata;
 use dynamo_core::record::Record;
-use dynamo_core::state::ClusterMetadata;
 use proptest::prelude::*;
 use shared::id::NodeId;
 use shared::wire;

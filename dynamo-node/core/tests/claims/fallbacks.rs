@@ -1,7 +1,7 @@
 //! How fallbacks are chosen and counted in sloppy quorums (Dynamo §4.6).
 
 use crate::fixture::{Fixture, RequestOptions};
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::store::HintBody;
 use shared::id::{Boot, NodeId};
 use shared::level::Durability;

@@ -1,7 +1,7 @@
 //! Hedged reads: a busy node queries R owners, and the others only when needed.
 
 use dynamo_core::config::Config;
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_core::store::Change;
 use shared::quorum::Quorum;
 use shared::token::leaf_of;

@@ -1,7 +1,7 @@
 //! Online changes of cluster settings, certificate revocation, and draining.
 
 use crate::fixture::{Fixture, RequestOptions};
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use shared::error::Failure;
 use shared::level::Durability;
 use shared::wire::admin::{Done, RevokedCertificate};

@@ -1,8 +1,8 @@
 //! Puts, updates and scripts take turns on a key (rule P19).
 
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::message::Body;
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::Body;
 use dynamo_core::version::Actor;
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, RequestOptions};
-use dynamo_core::message::{Body, Held};
+use dynamo_core::interface::message::{Body, Held};
 use shared::error::Failure;
 use shared::key::{KEY_BYTES_MAX, VALUE_BYTES_MAX, Value};
 use shared::quorum::Quorum;

@@ -1,7 +1,7 @@
 //! A node resumes its operations after a pause, such as one caused by an overloaded machine.
 
 use crate::fixture::Fixture;
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::message::{Body, Envelope};
 use shared::id::{Boot, NodeId};
 use shared::key::Key;
 use shared::wire::client::Get;

@@ -1,6 +1,6 @@
 //! The replication factor changes on a live cluster (rule P14).
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use shared::error::Failure;
 use shared::id::OperationId;
 use shared::quorum::Quorum;

@@ -1,7 +1,7 @@
 //! Requests whose messages were lost between live nodes, with no fallback to take them instead.
 
 use dynamo_core::ids::OpId;
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::message::{Body, Envelope};
 use shared::key::Key;
 use shared::level::Durability;
 use shared::map::ConflictPolicy;

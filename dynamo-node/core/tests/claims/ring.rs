@@ -2,7 +2,7 @@
 
 use crate::fixture::records::record_of;
 use crate::fixture::{Fixture, RequestOptions};
-use dynamo_core::message::{AntiEntropyMessage, Body, Envelope};
+use dynamo_core::interface::message::{AntiEntropyMessage, Body, Envelope};
 use shared::error::Failure;
 use shared::id::{Boot, NodeId, OperationId};
 use shared::quorum::Quorum;

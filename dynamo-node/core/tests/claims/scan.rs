@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::config::Config;
-use dynamo_core::message::{Body, ScanDetail};
+use dynamo_core::interface::message::{Body, ScanDetail};
 use shared::error::Failure;
 use shared::key::Key;
 use shared::quorum::Quorum;

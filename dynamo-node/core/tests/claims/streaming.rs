@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_core::config::Config;
-use dynamo_core::message::{AntiEntropyMessage, Body};
+use dynamo_core::interface::message::{AntiEntropyMessage, Body};
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Content, Record};
-use dynamo_core::row::Row;
 use dynamo_core::store::RecordPage;
 use proptest::prelude::*;
 use shared::quorum::Quorum;

@@ -1,7 +1,7 @@
 //! Counters, sets and maps (rule P18).
 
 use dynamo_core::ids::CallId;
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::map::ConflictPolicy;

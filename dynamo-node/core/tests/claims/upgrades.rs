@@ -2,8 +2,8 @@
 //! administrator finishes the upgrade.
 
 use crate::fixture::Fixture;
-use dynamo_core::input::Input;
-use dynamo_core::message::Body;
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::Body;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::admin::{BucketExpects, Commit, Done};

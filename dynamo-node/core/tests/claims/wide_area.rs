@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use dynamo_core::message::{AntiEntropyMessage, Body, ScanDetail, ScanSource};
-use dynamo_core::row::Row;
+use dynamo_core::interface::message::{AntiEntropyMessage, Body, ScanDetail, ScanSource};
+use dynamo_core::record::row::Row;
 use shared::wire::control::{Query, Report};
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{RecordScan, Scan};

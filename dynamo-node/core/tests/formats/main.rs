@@ -15,7 +15,7 @@ use std::path::PathBuf;
 
 use any::{any, any_with};
 use dynamo_core::durable::PersistentState;
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::message::Envelope;
 use dynamo_core::record::{Garbage, Record};
 use dynamo_core::store::QuarantineEntry;
 use schema::Schemas;

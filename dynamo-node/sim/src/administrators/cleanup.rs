@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use dynamo_core::state::Member;
+use dynamo_core::metadata::Member;
 use shared::id::{Name, NodeId};
 use shared::wire::plan::Change;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::state::Member;
+use dynamo_core::metadata::Member;
 use shared::balance::{FULL_EFFORT, Input, Measure, Node, balance};
 use shared::id::NodeId;
 use shared::token::PartitionId;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::id::NodeId;
 use shared::wire::cluster::Phase;
 use shared::wire::plan::{Change, Plan};

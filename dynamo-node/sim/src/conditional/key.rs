@@ -1,6 +1,6 @@
 //! One key of the conditional workload: chooses its requests and records their responses.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::context::Context;
 use shared::id::BucketId;
 use shared::key::{Key, Value};

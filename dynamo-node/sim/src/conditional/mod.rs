@@ -8,10 +8,10 @@ mod profile;
 
 use std::collections::BTreeMap;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::{Input, Intake};
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::{Input, Intake};
 use shared::error::{self, Failure};
 use shared::id::RequestId;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};

@@ -5,7 +5,7 @@ use std::fmt;
 
 use clap::ValueEnum;
 use dynamo_core::config::Config;
-use dynamo_core::state::Status;
+use dynamo_core::metadata::Status;
 use shared::map::ConflictPolicy;
 
 use crate::fault::Class;

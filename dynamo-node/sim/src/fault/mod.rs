@@ -10,8 +10,8 @@ mod stall;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use dynamo_core::input::Input;
-use dynamo_core::message::Backlog;
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::Backlog;
 use shared::wire::control::Command;
 use shared::wire::plan::Author;
 

@@ -1,7 +1,7 @@
 //! Delays the messages of some protocols while the others, and the probes, flow. One part of a node then knows what
 //! another does not yet, which is how most races arise.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 
 use crate::rng::Rng;
 

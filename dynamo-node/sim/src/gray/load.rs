@@ -1,6 +1,6 @@
 //! Chooses the commands that clients send to the healthy nodes.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::id::BucketId;
 use shared::key::{Key, Value};
 

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use dynamo_core::effect::Reply;
-use dynamo_core::message::{AntiEntropyMessage, Body, Envelope, Held, ReadValidity, Replicate, Transfer};
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::message::{
+    AntiEntropyMessage, Body, Envelope, Held, ReadValidity, Replicate, Transfer,
+};
 use dynamo_core::record::{Encoded, Record};
 use dynamo_core::time::Timestamp;
 use shared::error::Failure;

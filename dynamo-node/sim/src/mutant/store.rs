@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{

@@ -1,6 +1,6 @@
 //! Sends more large writes through one gateway than the links between sites carry, and checks that none times out.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::key::{Key, Value};
 
 use super::Run;

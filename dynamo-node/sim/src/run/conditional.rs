@@ -1,6 +1,6 @@
 //! Schedules the conditional workload, and checks that it makes progress and leaves nothing behind.
 
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
 use shared::map::ConflictPolicy;
 use shared::token::PartitionId;
 use shared::wire::admin::BucketExpects;

@@ -1,6 +1,6 @@
 //! Injects the faults that depend on what the cluster is doing, and notes which features each fault overlaps.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::key::{Key, Value};
 
 use super::Run;

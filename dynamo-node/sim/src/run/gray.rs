@@ -2,7 +2,7 @@
 //!
 //! The clients of ordinary runs take part too, through all nodes. Only their safety is checked.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::key::Value;
 use shared::wire::rpc::Answer;
 use shared::wire::types::Collection;

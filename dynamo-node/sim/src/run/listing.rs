@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_core::effect::Reply;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use shared::id::RequestId;
 use shared::key::Key;
 use shared::token::Token;

@@ -1,8 +1,8 @@
 //! Runs planned maintenance as the manual describes it while clients race, and checks the order of their writes.
 
 use dynamo_core::durable::NodeIdentity;
-use dynamo_core::effect::Reply;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use shared::error::Failure;
 use shared::wire::admin::Commit;
 use shared::wire::control::{Command, Query, Report};

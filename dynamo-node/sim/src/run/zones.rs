@@ -1,6 +1,6 @@
 //! Destroys a zone during the faults, and checks after healing that the cluster serves without one.
 
-use dynamo_core::state::Status;
+use dynamo_core::metadata::Status;
 use shared::id::NodeId;
 
 use super::Run;

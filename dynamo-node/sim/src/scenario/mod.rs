@@ -10,11 +10,11 @@ mod updates;
 
 use std::collections::BTreeMap;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use dynamo_core::record::Content;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::{Key, Value};

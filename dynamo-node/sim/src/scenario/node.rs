@@ -1,8 +1,8 @@
 //! One node of a scripted scenario: faults, requests and disk inspection.
 
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
 use dynamo_core::store::change::{Change, leaf_of, leaf_share};
 use shared::context::Context;
 use shared::error::Failure;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::row::Row;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
+use dynamo_core::record::row::Row;
 use shared::error::Failure;
 use shared::id::{OperationId, PlanId, RequestId};
 use shared::wire::admin::{AdminResult, Commit, Done};

@@ -1,9 +1,9 @@
 //! Concurrent updates in a scripted scenario, and control over single messages.
 
-use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::message::Body;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::Body;
 use dynamo_core::record::Record;
 use shared::error::Failure;
 use shared::id::RequestId;

@@ -1,6 +1,6 @@
 //! The requests on one typed key, and their responses.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::error::{Failure, Outcome};
 use shared::key::Value;
 use shared::wire::client::{Get, Got, Put};

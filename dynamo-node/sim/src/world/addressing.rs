@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_core::input::Input;
-use dynamo_core::state::Status;
+use dynamo_core::interface::input::Input;
+use dynamo_core::metadata::Status;
 use shared::id::NodeId;
 
 use super::World;

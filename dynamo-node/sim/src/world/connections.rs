@@ -1,6 +1,6 @@
 //! Opens and closes connections, and notifies the nodes.
 
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
 use shared::id::NodeId;
 
 use super::World;

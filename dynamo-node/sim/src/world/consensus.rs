@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_core::metadata::ClusterState;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Ballot, History, Motion, Proposal, Record};
-use dynamo_core::row::Row;
-use dynamo_core::state::ClusterState;
 use dynamo_core::version::Actor;
 use shared::id::{BucketId, NodeId, RequestId};
 use shared::wire::cluster::Phase;

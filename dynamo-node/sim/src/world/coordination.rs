@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::message::Body;
-use dynamo_core::row::Row;
+use dynamo_core::interface::message::Body;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{LaneOp, OpKind};
 use shared::id::RequestId;
 

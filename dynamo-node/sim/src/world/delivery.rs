@@ -1,6 +1,6 @@
 //! Delivers a message through the codec, a connection and the network's rules.
 
-use dynamo_core::message::{
+use dynamo_core::interface::message::{
     AntiEntropyMessage, Body, Envelope, Held, KeyVote, Question, Replicate, ReplicateEncoded,
 };
 use dynamo_core::store::Ticket;

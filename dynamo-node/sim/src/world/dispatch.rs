@@ -1,8 +1,8 @@
 //! Feeds inputs to a node and executes its effects.
 
-use dynamo_core::effect::{Departure, Effect, Effects, Notice, Reply};
-use dynamo_core::input::Input;
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::interface::effect::{Departure, Effect, Effects, Notice, Reply};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::store::Outcome;
 use dynamo_core::time::LONG_PAUSE_MS;
 use shared::id::Boot;

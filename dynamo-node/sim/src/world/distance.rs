@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
 use shared::wire::rpc::FAR_RTT_US;
 
 use super::World;

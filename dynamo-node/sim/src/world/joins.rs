@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{LaneOp, OpKind, Purged};
 
 use super::World;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::input::Input;
-use dynamo_core::message::{Backlog, Body};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{Backlog, Body};
 use shared::wire::frame::Traffic;
 
 use super::World;

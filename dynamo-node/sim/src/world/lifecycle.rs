@@ -1,7 +1,7 @@
 //! Starts, stops, pauses and wipes machines, and collects their counters.
 
 use dynamo_core::durable::Recovery;
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
 use dynamo_core::node::Node;
 use dynamo_core::store::MemoryStore;
 use shared::id::Boot;

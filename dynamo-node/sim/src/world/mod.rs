@@ -38,13 +38,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use dynamo_core::durable::{PersistentState, Recovery};
-use dynamo_core::effect::{Effects, Reply};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::effect::{Effects, Reply};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::Envelope;
+use dynamo_core::metadata::ClusterMetadata;
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
-use dynamo_core::state::ClusterMetadata;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::Ticket;
 use shared::id::{ClusterId, NodeId};
 use shared::wire::Protocol;

@@ -1,8 +1,8 @@
 //! Recognises the protocol events at which faults are aimed.
 
-use dynamo_core::effect::{Effect, Notice, Reply};
-use dynamo_core::message::{AntiEntropyMessage, Body, Transfer};
-use dynamo_core::state::ClusterState;
+use dynamo_core::interface::effect::{Effect, Notice, Reply};
+use dynamo_core::interface::message::{AntiEntropyMessage, Body, Transfer};
+use dynamo_core::metadata::ClusterState;
 use dynamo_core::store::{OpKind, StoreOp};
 use shared::wire::cluster::Phase;
 use shared::wire::rpc::{Answer, Response};

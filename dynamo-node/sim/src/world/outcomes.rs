@@ -1,8 +1,8 @@
 //! Checks that every change of the metadata has one outcome, and that an override splits no survivors (rule P12).
 
-use dynamo_core::effect::{FinalOutcome, Reply, Service};
 use dynamo_core::ids::CallId;
-use dynamo_core::state::VersionId;
+use dynamo_core::interface::effect::{FinalOutcome, Reply, Service};
+use dynamo_core::metadata::VersionId;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::admin::Done;

@@ -1,6 +1,6 @@
 //! Checks and counts the changes of the replication factor when their operations end.
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Change;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use dynamo_core::row::Row;
-use dynamo_core::state::{ClusterMetadata, ClusterState, VersionId};
+use dynamo_core::metadata::{ClusterMetadata, ClusterState, VersionId};
+use dynamo_core::record::row::Row;
 use dynamo_core::version::Dot;
 use shared::id::NodeId;
 use shared::token::PartitionId;

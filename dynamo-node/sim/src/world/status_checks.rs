@@ -1,6 +1,6 @@
 //! Checks the nodes' status reports against the simulation's true state.
 
-use dynamo_core::message::{Body, Transfer};
+use dynamo_core::interface::message::{Body, Transfer};
 use shared::wire::node::NodeReport;
 use shared::wire::status::Liveness;
 

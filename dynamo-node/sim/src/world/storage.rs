@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Garbage, Motion, Record, RecordHash};
-use dynamo_core::row::Row;
 use dynamo_core::store::{OpKind, Outcome, QuarantineProgress, StoreOp, StoreQuery, Ticket, WriteResult};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Dot;

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use dynamo_core::input::Input;
-use dynamo_core::message::{Backlog, Body, expiry_ms};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{Backlog, Body, expiry_ms};
 use shared::wire::Protocol;
 use shared::wire::frame::Traffic;
 

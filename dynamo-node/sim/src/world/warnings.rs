@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_core::metadata::ClusterState;
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
-use dynamo_core::state::ClusterState;
+use dynamo_core::record::row::Row;
 use dynamo_core::version::Dot;
 use shared::id::{NodeId, PlanId};
 use shared::token::PartitionId;

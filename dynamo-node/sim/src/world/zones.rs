@@ -1,7 +1,7 @@
 //! Applies the latency between zones to messages and clients, and reports it to the nodes.
 
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::interface::input::Input;
 use shared::id::NodeId;
 use shared::token::Token;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
-use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{LaneOp, OpKind, Outcome, Sweep, Swept, Ticket};
 use dynamo_core::time::Timestamp;

@@ -1,6 +1,6 @@
 //! Scripted changes of the replication factor, and losses of a zone.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::mutant::Mutant;

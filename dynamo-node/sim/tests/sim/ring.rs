@@ -1,6 +1,6 @@
 //! Scripted ring changes: joins, departures, lost nodes and competing administrators.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;

@@ -1,7 +1,7 @@
 //! Scripted scenarios, each for one guarantee.
 
 use dynamo_core::ids::CallId;
-use dynamo_core::input::{Input, Intake};
+use dynamo_core::interface::input::{Input, Intake};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::Setup;

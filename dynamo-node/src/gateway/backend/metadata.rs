@@ -6,9 +6,9 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use dynamo_core::effect::Reply;
-use dynamo_core::input::Intake;
-use dynamo_core::state::ClusterMetadata;
+use dynamo_core::interface::effect::Reply;
+use dynamo_core::interface::input::Intake;
+use dynamo_core::metadata::ClusterMetadata;
 use shared::error::Failure;
 use shared::id::Name;
 use shared::map::ConflictPolicy;

@@ -1,6 +1,6 @@
 //! Conditional writes.
 
-use dynamo_core::update::{Environment, check_enabled};
+use dynamo_core::record::update::{Environment, check_enabled};
 use shared::error::Failure;
 use shared::key::Key;
 use shared::wire::rpc::{Answer, Verb};

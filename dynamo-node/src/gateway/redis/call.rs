@@ -1,7 +1,7 @@
 //! A command as operations on single keys, and their results as replies. Direct commands, transactions and scripts share it.
 
 use bytes::Bytes;
-use dynamo_core::update::Draft;
+use dynamo_core::record::update::Draft;
 use shared::error::Failure;
 use shared::id::Name;
 use shared::key::Key;

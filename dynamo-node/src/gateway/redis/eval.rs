@@ -4,7 +4,7 @@ use std::slice;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
-use dynamo_core::update::Draft;
+use dynamo_core::record::update::Draft;
 use shared::error::ErrorCode;
 use shared::id::Name;
 use shared::key::Key;

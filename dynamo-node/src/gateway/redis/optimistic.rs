@@ -10,7 +10,7 @@ use std::slice;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use dynamo_core::update::{Change, Draft};
+use dynamo_core::record::update::{Change, Draft};
 use shared::error::{ErrorCode, Failure};
 use shared::id::{BucketId, Name};
 use shared::key::Key;

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use dynamo_core::update::Draft;
+use dynamo_core::record::update::Draft;
 use shared::context::Context;
 use shared::key::Key;
 use shared::wire::update::Operation;

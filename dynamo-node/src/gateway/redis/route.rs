@@ -3,7 +3,7 @@
 use std::slice;
 
 use dynamo_core::gateway::{Command, Condition, is_conditionally_written};
-use dynamo_core::update::Draft;
+use dynamo_core::record::update::Draft;
 use shared::error::{ErrorCode, Failure};
 use shared::key::Key;
 use shared::wire::client::Got;

@@ -1,6 +1,6 @@
 //! Statistics and metrics of per-key consensus.
 
-use dynamo_core::measure::Decision;
+use dynamo_core::interface::measure::Decision;
 use shared::wire::conditional::{ConditionalReport, ConditionalStats};
 
 use super::{live, totals};

@@ -9,8 +9,8 @@ use shared::id::BucketId;
 use shared::token::Token;
 use shared::wire::telemetry::HotKey;
 
-use dynamo_core::measure::Kind;
-use dynamo_core::row::Row;
+use dynamo_core::interface::measure::Kind;
+use dynamo_core::record::row::Row;
 
 /// The number of keys reported.
 pub(super) const REPORTED_MAX: usize = 20;

@@ -1,6 +1,6 @@
 //! The counters and histograms of the current second.
 
-use dynamo_core::measure::{Ending, Kind};
+use dynamo_core::interface::measure::{Ending, Kind};
 use hdrhistogram::Histogram as Hdr;
 use shared::id::NodeId;
 use shared::quorum::Quorum;

@@ -18,8 +18,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use dynamo_core::measure::Measure;
-use dynamo_core::state::ClusterState;
+use dynamo_core::interface::measure::Measure;
+use dynamo_core::metadata::ClusterState;
 use dynamo_core::time::{Instant, Now};
 use shared::id::BucketId;
 use shared::token::Token;
@@ -174,8 +174,8 @@ fn began_ms(now: Now) -> u64 {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use dynamo_core::measure::{Ending, Kind};
-    use dynamo_core::row::Row;
+    use dynamo_core::interface::measure::{Ending, Kind};
+    use dynamo_core::record::row::Row;
     use dynamo_core::time::Timestamp;
     use shared::id::{BucketId, NodeId};
     use shared::key::Key;

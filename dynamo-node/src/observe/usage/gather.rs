@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use futures_util::future::join_all;
 use shared::compat::encode_query;
 use shared::id::NodeId;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};

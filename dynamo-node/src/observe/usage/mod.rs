@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::{ClusterMetadata, ClusterState};
+use dynamo_core::metadata::{ClusterMetadata, ClusterState};
 use dynamo_transport::{Endpoint, Pool};
 use shared::error::Failure;
 use shared::id::{BucketId, NodeId};

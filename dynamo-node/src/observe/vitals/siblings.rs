@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use dynamo_core::time::Instant;
 use shared::id::BucketId;
 use shared::key::Key;

@@ -22,7 +22,7 @@
 use std::ops::Bound;
 
 use byteview::ByteView;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::Corrupt;
 use shared::id::{BucketId, NodeId};
 use shared::key::Key;

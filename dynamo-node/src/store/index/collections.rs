@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::id::BucketId;
 
 /// How many are kept by each measure, for each bucket and shard.

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::id::BucketId;
 use shared::token::PartitionId;
 use shared::wire::usage::Usage;

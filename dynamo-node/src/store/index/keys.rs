@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use byteview::ByteView;
 use dynamo_core::record::Summary;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::id::BucketId;
 use shared::token::Token;
 use shared::wire::{Feature, Protocol};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::{Bound, RangeInclusive};
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{LEAVES, leaf_ends, leaf_of, leaf_share};
 use shared::token::Token;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::usage::Usage;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use byteview::ByteView;
 use dynamo_core::record::Summary;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{IndexedKeys, ScanFilter, TokenRange};
 use shared::id::BucketId;
 use shared::key::Key;

@@ -3,8 +3,8 @@
 use std::hash::Hash;
 use std::sync::Arc;
 
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Garbage, Record, RecordHash};
-use dynamo_core::row::Row;
 use dynamo_core::store::{HintBody, QuarantineEntry};
 use foldhash::HashMap;
 use shared::id::NodeId;

@@ -1,6 +1,6 @@
 //! Reads ahead what an operation needs, so that its shard finds it in memory.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 
 use super::scan::ScanRange;

@@ -5,7 +5,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use foldhash::HashMap;
 
 use super::overlay::CachedObject;

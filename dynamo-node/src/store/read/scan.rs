@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use byteview::ByteView;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{Corrupt, HintBody};
 use shared::id::NodeId;
 use shared::token::Token;

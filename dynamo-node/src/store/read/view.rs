@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLockReadGuard};
 
 use byteview::ByteView;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
-use dynamo_core::row::Row;
 use dynamo_core::store::{
     Corrupt, HintBody, Hinted, IndexedKeys, PurgeEpoch, QuarantineEntry, ScanFilter, Span, StoreView, Stored,
     TokenRange,

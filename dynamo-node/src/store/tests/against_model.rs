@@ -166,7 +166,7 @@ fn the_store_matches_the_model_with_corrupt_records() {
             }
             fixture.store.close();
             script.model.minters.clear();
-            let whole = |row: &&dynamo_core::row::Row| !script.model.store.damaged.contains(*row);
+            let whole = |row: &&dynamo_core::record::row::Row| !script.model.store.damaged.contains(*row);
             let rows: Vec<_> = script.model.store.objects.keys().filter(whole).step_by(3).cloned().collect();
             for row in rows {
                 corrupt_object(dir.path(), &row);

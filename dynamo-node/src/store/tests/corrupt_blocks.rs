@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use byteview::ByteView;
 use dynamo_core::durable::Recovery;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Found, StoreFailure, StoreOp, StoreQuery};
 use shared::level::Durability;

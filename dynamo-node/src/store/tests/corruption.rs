@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use byteview::ByteView;
 use dynamo_core::durable::Recovery;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
-use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_of;
 use dynamo_core::store::{
     Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreOp, StoreQuery, StoreView,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::record::Garbage;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::change::LEAVES;
 use dynamo_core::store::{MemoryStore, PurgeEpoch};
 use shared::token::PartitionId;

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
 use dynamo_core::durable::{PersistentState, Recovery};
-use dynamo_core::state::{ClusterMetadata, ClusterState};
+use dynamo_core::metadata::{ClusterMetadata, ClusterState};
 use dynamo_core::store::StoreOp;
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;

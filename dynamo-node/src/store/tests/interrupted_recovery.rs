@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use byteview::ByteView;
 use dynamo_core::durable::Recovery;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{LaneOp, OpKind, StoreOp};
 use shared::level::Durability;
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Record, Summary};
-use dynamo_core::row::Row;
 use dynamo_core::store::{Found, OpKind, ScanFilter, StoreOp, StoreQuery, TokenRange, WithRecords};
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;

@@ -6,7 +6,7 @@ use std::sync::mpsc::Receiver;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{
     Found, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreOp, StoreQuery, Sweep, Ticket, answer,
 };

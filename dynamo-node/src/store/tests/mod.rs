@@ -41,7 +41,7 @@ use std::time::{Duration, Instant};
 
 use byteview::ByteView;
 use dynamo_core::durable::Durable;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{
     Found, LaneOp, Outcome, StoreFailure, StoreOp, StoreQuery, StoreView, Sweep, Swept, Ticket, WriteResult,

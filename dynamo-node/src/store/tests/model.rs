@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::repair_leaf;

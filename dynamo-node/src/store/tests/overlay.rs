@@ -1,6 +1,6 @@
 //! Every kind of read sees uncommitted writes.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
     Found, HintBody, LaneOp, OpKind, StoreOp, StoreQuery, StoreView, quarantine, raise, run, sweep,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{Found, HintBody, OpKind, Raise, StoreOp, StoreQuery, Sweep, Ticket};
 use shared::id::NodeId;
 

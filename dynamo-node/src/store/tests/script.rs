@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use dynamo_core::record::row::Row;
+use dynamo_core::record::update::Environment;
 use dynamo_core::record::{Bounds, Content, Garbage, Record, UpdateBatch, Write};
-use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
 use dynamo_core::store::{HintBody, LaneOp, OpKind, Purged, Quarantine, Raise, StoreOp, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
-use dynamo_core::update::Environment;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
 use shared::id::{NodeId, RequestId};

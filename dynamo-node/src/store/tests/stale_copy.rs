@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use dynamo_core::durable::Recovery;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
-use dynamo_core::row::Row;
 use dynamo_core::store::{
     Found, HintBody, LaneOp, OpKind, Outcome, PurgeEpoch, Quarantine, QuarantineProgress, Raise, Raised,
     StoreFailure, StoreOp, StoreQuery,

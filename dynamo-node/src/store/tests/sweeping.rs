@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use byteview::ByteView;
+use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
-use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, StoreOp, StoreQuery, StoreView, Sweep};

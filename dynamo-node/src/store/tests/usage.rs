@@ -28,7 +28,7 @@ impl Fixture {
     /// Checks the usage at a time when every TTL has passed. Returns how many keys that leaves out.
     fn check_unexpired(&self) -> usize {
         let (objects, all) = (self.rows().objects, partitions().iter().collect::<Vec<_>>());
-        let buckets = objects.keys().map(dynamo_core::row::Row::bucket).collect();
+        let buckets = objects.keys().map(dynamo_core::record::row::Row::bucket).collect();
         let sum = || self.store.state.sum_unexpired(partitions(), &all, &buckets, u64::MAX / 2).buckets;
         let lasting = objects.values().filter(|record| record.valued_until().is_none()).count();
         await_condition("the deadlines", || {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use dynamo_core::durable::PersistentState;
 use dynamo_core::durable::Recovery;
+use dynamo_core::metadata::{ClusterMetadata, ClusterState, InitialState};
 use dynamo_core::ring::Ring;
-use dynamo_core::state::{ClusterMetadata, ClusterState, InitialState};
 use dynamo_core::store::{LaneOp, OpKind, StoreFailure, StoreOp, StoreQuery, Ticket};
 use dynamo_core::version::context::Secret;
 use shared::id::Boot;

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use dynamo_core::row::Row;
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
+use dynamo_core::record::row::Row;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::wire::node::LargeCollection;

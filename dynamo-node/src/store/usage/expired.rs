@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::StoreView;
 use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions};

@@ -1,7 +1,7 @@
 //! Reads the sizes of records, a page at a time.
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{Corrupt, TokenRange};
 use shared::token::{PartitionId, Partitions};
 use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKeysQuery, Usage};

@@ -15,7 +15,7 @@
 //! them as they run. The core waits for each write that it depends on, or for a barrier. The journal has them in the order in
 //! which they ran, so a crash that keeps a fence keeps all earlier writes of its partition.
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{HintBody, LaneOp, OpKind, StoreQuery, TokenRange};
 use foldhash::HashSet;

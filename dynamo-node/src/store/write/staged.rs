@@ -6,7 +6,7 @@ use std::sync::{PoisonError, RwLock};
 use byteview::ByteView;
 use dynamo_core::durable::PersistentState;
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Change, Ticket};
 use shared::level::Durability;

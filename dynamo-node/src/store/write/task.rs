@@ -3,7 +3,7 @@
 use std::sync::mpsc::Sender;
 
 use dynamo_core::durable::PersistentState;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::store::{LaneOp, Quarantine, Raise, StoreQuery, Sweep, Ticket};
 use shared::token::PartitionId;
 

@@ -5,7 +5,7 @@
 use std::fmt::Debug;
 
 use dynamo_core::durable::PersistentState;
-use dynamo_core::message::Envelope;
+use dynamo_core::interface::message::Envelope;
 use dynamo_core::record::{Encoded, Garbage, Motion, Record};
 use dynamo_core::store::QuarantineEntry;
 use dynamo_core::time::Timestamp;

@@ -11,9 +11,9 @@ use super::draft::{Draft, Step};
 use super::input::PlannerInput;
 use super::rejection::Rejection;
 use super::{sites, survey};
+use crate::metadata::Member;
 use crate::ring::Ring;
 use crate::ring::placement::{Candidate, ListRule, NoPlacement, Placement, ideal_millireplicas, rearrange};
-use crate::state::Member;
 
 /// The node serves no requests while it plans, so the search gets some tens of milliseconds.
 const EFFORT: u64 = 400_000;

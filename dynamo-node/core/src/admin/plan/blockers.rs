@@ -13,7 +13,7 @@ use super::input::PlannerInput;
 use super::rejection::REMOVAL_HELP;
 use super::risk::sole_holders;
 use super::survey::EXAMPLES_MAX;
-use crate::message::Integrity;
+use crate::interface::message::Integrity;
 
 /// Returns the cluster-wide blockers first, then the others by node name.
 pub(super) fn blockers(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Vec<Blocker> {

@@ -11,10 +11,10 @@ use shared::wire::plan::Change;
 use super::input::{PlannerInput, WaitingNode};
 use super::rejection::{REMOVAL_HELP, Rejection};
 use crate::admin::replicas::incompatible_bucket;
+use crate::metadata::{Member, Status};
 use crate::ring::Ring;
 use crate::ring::placement::Candidate;
 use crate::ring::sites::Sites;
-use crate::state::{Member, Status};
 
 /// Allows shares that differ by a thousandth, and keeps sums small.
 pub(super) const WEIGHT_MAX: u32 = 1_000;

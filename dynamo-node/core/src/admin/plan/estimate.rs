@@ -96,7 +96,7 @@ impl Movement {
         let mut shares: Vec<Share> = all
             .map(|(&node, member)| {
                 let tally = self.of(node);
-                let weight = |members: &BTreeMap<NodeId, crate::state::Member>| {
+                let weight = |members: &BTreeMap<NodeId, crate::metadata::Member>| {
                     members.get(&node).map_or(0, |member| member.weight)
                 };
                 let load = input.load(node);

@@ -10,10 +10,10 @@ use shared::wire::balance::{PartitionLoad, Reassignment};
 use shared::wire::cluster::TransferLimits;
 use shared::wire::status::Liveness;
 
-use crate::load::Load;
-use crate::message::Integrity;
+use crate::interface::load::Load;
+use crate::interface::message::Integrity;
+use crate::metadata::{ClusterState, Member};
 use crate::ring::Ring;
-use crate::state::{ClusterState, Member};
 
 /// The cluster metadata and local observations from which a plan is computed.
 #[derive(Debug, Clone)]

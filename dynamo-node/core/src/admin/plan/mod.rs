@@ -37,8 +37,8 @@ use shared::wire::plan::{Change, Plan};
 use shared::wire::protocol::encode_oldest;
 use shared::wire::replication::PlanQuery;
 
+use crate::metadata::Member;
 use crate::ring::Ring;
-use crate::state::Member;
 use draft::Draft;
 use estimate::Movement;
 use rejection::Rejection;

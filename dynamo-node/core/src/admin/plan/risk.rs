@@ -7,7 +7,7 @@ use shared::risk::{self, Holder, Standing};
 use shared::wire::status::Liveness;
 
 use super::input::PlannerInput;
-use crate::message::Integrity;
+use crate::interface::message::Integrity;
 
 /// The members that may have held every copy of an acknowledged write, if these are given up.
 pub(crate) fn sole_holders(input: &PlannerInput<'_>, lost: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {

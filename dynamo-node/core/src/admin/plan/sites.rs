@@ -7,7 +7,7 @@ use shared::id::{Name, NodeId};
 use super::draft::{Draft, Step};
 use super::input::PlannerInput;
 use super::rejection::Rejection;
-use crate::state::Member;
+use crate::metadata::Member;
 
 fn zones(members: &BTreeMap<NodeId, Member>) -> BTreeSet<&Name> {
     members.values().map(|member| &member.zone).collect()

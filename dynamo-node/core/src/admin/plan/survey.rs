@@ -8,10 +8,10 @@ use shared::token::PartitionId;
 
 use super::draft::{Draft, candidates};
 use super::input::PlannerInput;
-use crate::message::Integrity;
+use crate::interface::message::Integrity;
+use crate::metadata::Member;
 use crate::ring::Ring;
 use crate::ring::sites::Sites;
-use crate::state::Member;
 
 /// The maximum number of partitions listed as examples.
 pub(super) const EXAMPLES_MAX: usize = 5;

@@ -7,7 +7,7 @@ use shared::wire::plan::Change;
 
 use super::draft::Draft;
 use super::input::PlannerInput;
-use crate::state::Member;
+use crate::metadata::Member;
 
 /// Joiners keep joining and leavers keep leaving, unless that would leave a site with fewer than N members.
 pub(super) fn inherit(input: &PlannerInput<'_>, draft: &mut Draft<'_>) {

@@ -26,7 +26,7 @@ impl Weights {
     /// inherits.
     pub(super) fn now(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Self {
         let inherits = |node| draft.replacements.values().any(|&replacement| replacement == node);
-        let now = |(&node, member): (&NodeId, &crate::state::Member)| {
+        let now = |(&node, member): (&NodeId, &crate::metadata::Member)| {
             let before = input.members.get(&node).map_or(0, |before| before.weight);
             (node, micro(if inherits(node) { member.weight } else { before }))
         };

@@ -20,13 +20,13 @@ use shared::wire::plan::Author;
 
 use super::{command, upgrade};
 use crate::context::Context;
-use crate::effect::{Effect, Notice, Reply};
 use crate::ids::CallId;
-use crate::message::{Body, Delta};
-use crate::metadata::proposer::{Absent, Proposer, Verdict};
-use crate::state::consensus::{Answer, Ballot, Base, VoterSet};
-use crate::state::difference::Difference;
-use crate::state::{ClusterMetadata, ClusterState};
+use crate::interface::effect::{Effect, Notice, Reply};
+use crate::interface::message::{Body, Delta};
+use crate::metadata::consensus::{Answer, Ballot, Base, VoterSet};
+use crate::metadata::difference::Difference;
+use crate::metadata::{ClusterMetadata, ClusterState};
+use crate::metadata_sync::proposer::{Absent, Proposer, Verdict};
 use crate::time::Instant;
 use crate::view::View;
 use outcomes::{Decided, Outcomes};
@@ -363,7 +363,7 @@ fn reachable_voters(view: View<'_>, next: &ClusterState) -> VoterSet {
 fn announce(cx: &mut Context<'_>, view: View<'_>, state: &ClusterState) -> Decision {
     let metadata = Arc::new(ClusterMetadata { state: state.clone(), secret: view.metadata.secret.clone() });
     let me = cx.me.node;
-    // `metadata/learning` sends an override once this node has stored it.
+    // `metadata_sync/learning` sends an override once this node has stored it.
     if state.is_override() && !state.is_lost(me) {
         return metadata;
     }

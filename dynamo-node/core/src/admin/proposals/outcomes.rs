@@ -6,9 +6,9 @@ use shared::wire::control::Command;
 
 use super::request::{RecentVersions, Request, no_majority};
 use crate::context::Context;
-use crate::effect::{FinalOutcome, Notice, Reply};
-use crate::metadata::proposer::Absent;
-use crate::state::VersionId;
+use crate::interface::effect::{FinalOutcome, Notice, Reply};
+use crate::metadata::VersionId;
+use crate::metadata_sync::proposer::Absent;
 use crate::view::View;
 
 /// How long after its expiry a decided command may still be acknowledged.

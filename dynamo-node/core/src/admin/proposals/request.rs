@@ -10,9 +10,9 @@ use shared::wire::plan::Author;
 
 use crate::admin::command;
 use crate::ids::CallId;
-use crate::metadata::proposer::Absent;
-use crate::state::ClusterState;
-use crate::state::consensus::Base;
+use crate::metadata::ClusterState;
+use crate::metadata::consensus::Base;
+use crate::metadata_sync::proposer::Absent;
 use crate::time::Instant;
 use crate::view::View;
 

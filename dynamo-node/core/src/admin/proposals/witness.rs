@@ -3,10 +3,10 @@
 use shared::id::{Boot, NodeId};
 
 use crate::context::Context;
-use crate::effect::Notice;
-use crate::state::ClusterState;
-use crate::state::consensus::Ballot;
-use crate::state::difference::differences;
+use crate::interface::effect::Notice;
+use crate::metadata::ClusterState;
+use crate::metadata::consensus::Ballot;
+use crate::metadata::difference::differences;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -4,11 +4,11 @@
 
 use super::{Exchange, ExchangeState};
 use crate::context::Context;
-use crate::exchange::Compared;
-use crate::message::{AntiEntropyMessage, StreamReply, StreamRequest, transfer_ms};
-use crate::pending::{ExchangeStep, Pending};
+use crate::interface::exchange::Compared;
+use crate::interface::message::{AntiEntropyMessage, StreamReply, StreamRequest, transfer_ms};
+use crate::interface::pending::{ExchangeStep, Pending};
 use crate::record::RecordHash;
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::store::{NextPage, OpKind, PageRead, RecordPage, StoreQuery};
 use crate::view::View;
 

@@ -8,7 +8,7 @@ use shared::id::NodeId;
 use super::{Get, ReadResponse};
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Held, ReadValidity};
+use crate::interface::message::{Held, ReadValidity};
 use crate::record::RecordHash;
 use crate::time::Instant;
 use crate::view::View;

@@ -9,7 +9,7 @@ use super::Get;
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::record::Read;
-use crate::row::Row;
+use crate::record::row::Row;
 use crate::tally::Verdict;
 use crate::time::Instant;
 use crate::view::View;

@@ -3,8 +3,8 @@
 use shared::id::NodeId;
 
 use super::{Get, PLACEMENT_RETRY_MS, Step};
-use crate::busy::Busy;
 use crate::context::Context;
+use crate::context::busy::Busy;
 use crate::view::View;
 
 /// A get that already holds the record asks again this often.

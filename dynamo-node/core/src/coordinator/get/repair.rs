@@ -7,10 +7,10 @@ use shared::level::Durability;
 
 use super::Get;
 use crate::context::Context;
-use crate::effect::Notice;
 use crate::ids::OpId;
-use crate::message::{Body, Replicate};
-use crate::pending::Pending;
+use crate::interface::effect::Notice;
+use crate::interface::message::{Body, Replicate};
+use crate::interface::pending::Pending;
 use crate::record::Record;
 use crate::store::OpKind;
 use crate::view::View;

@@ -7,7 +7,7 @@ use shared::id::NodeId;
 use super::super::trace::TracedRead;
 use super::Get;
 use crate::context::Context;
-use crate::message::{Held, ReadValidity};
+use crate::interface::message::{Held, ReadValidity};
 use crate::record::{Record, RecordHash};
 use crate::store::StoreFailure;
 use crate::view::View;

@@ -11,7 +11,7 @@ use shared::token::PartitionId;
 use super::POLL_MS;
 use super::route::is_active;
 use crate::context::Context;
-use crate::message::{Body, Turn};
+use crate::interface::message::{Body, Turn};
 use crate::time::Instant;
 use crate::view::View;
 

@@ -28,10 +28,10 @@ pub(super) use self::route::{Route, route};
 use super::deadline::left_ms;
 use super::update::Waiter;
 use super::{Coordinator, refuse};
-use crate::busy::Busy;
 use crate::context::Context;
-use crate::message::Turn;
-use crate::row::Row;
+use crate::context::busy::Busy;
+use crate::interface::message::Turn;
+use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
 

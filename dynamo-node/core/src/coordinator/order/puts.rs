@@ -11,9 +11,9 @@ use crate::coordinator::forward::{Forward, put_of};
 use crate::coordinator::operation::Operation;
 use crate::coordinator::put::Ending;
 use crate::coordinator::{Coordinator, Entry, refuse};
-use crate::input::Intake;
-use crate::message::{Body, Turn};
-use crate::row::Row;
+use crate::interface::input::Intake;
+use crate::interface::message::{Body, Turn};
+use crate::record::row::Row;
 use crate::view::View;
 
 /// The row of a put that takes turns with updates. With far owners that would cost a round trip, and without a majority its

@@ -11,9 +11,9 @@ use crate::coordinator::deadline::is_abandoned;
 use crate::coordinator::forward::minting_fallbacks;
 use crate::coordinator::settings::Settings;
 use crate::coordinator::update::{convergent, copies_value, is_update};
-use crate::input::Intake;
+use crate::interface::input::Intake;
+use crate::record::row::Row;
 use crate::ring::phase::majority_of;
-use crate::row::Row;
 use crate::view::View;
 
 /// Where a request runs.

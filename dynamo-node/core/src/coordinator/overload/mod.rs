@@ -24,12 +24,12 @@ use self::window::Window;
 use super::deadline::left_ms;
 use super::refuse;
 use super::update::value_bytes;
-use crate::busy::Busy;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::CallId;
-use crate::input::Intake;
-use crate::measure::Kind;
-use crate::message::traffic_by_size;
+use crate::interface::input::Intake;
+use crate::interface::measure::Kind;
+use crate::interface::message::traffic_by_size;
 use crate::time::Instant;
 use crate::view::View;
 

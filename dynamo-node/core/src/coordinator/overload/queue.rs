@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::coordinator::deadline::deadline_of;
 use crate::gateway::FINISH_MS;
 use crate::ids::CallId;
-use crate::input::Intake;
+use crate::interface::input::Intake;
 use crate::time::Instant;
 
 /// The longest wait of a client that retries, and of one that does not.

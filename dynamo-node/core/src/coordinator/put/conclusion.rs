@@ -9,7 +9,7 @@ use super::super::intake::bounds;
 use super::super::ranking::SecondRound;
 use super::Put;
 use super::phase::{Ending, Phase, Replication, Response, Round};
-use crate::busy::Busy;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::store::StoreFailure;
 use crate::tally::Verdict;

@@ -6,7 +6,7 @@ use shared::id::NodeId;
 
 use super::{Phase, Put, Replication};
 use crate::context::Context;
-use crate::pending::{HandoffStep, Pending};
+use crate::interface::pending::{HandoffStep, Pending};
 use crate::store::{HintBody, OpKind};
 use crate::view::View;
 

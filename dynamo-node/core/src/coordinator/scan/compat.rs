@@ -12,8 +12,8 @@ use super::page::RequestKind;
 use super::round::Reply;
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::Body;
-use crate::row::Row;
+use crate::interface::message::Body;
+use crate::record::row::Row;
 use crate::time::Timestamp;
 use crate::view::View;
 

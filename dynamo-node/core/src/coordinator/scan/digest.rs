@@ -8,7 +8,7 @@ use shared::wire::scan::{Digest, LeafDigests};
 
 use super::merge::{Merged, status};
 use super::round::{Reply, Round};
-use crate::message::ReplicaStatus;
+use crate::interface::message::ReplicaStatus;
 use crate::store::TokenRange;
 
 fn statuses(

@@ -7,9 +7,9 @@ use shared::token::{PartitionId, Token};
 use smallvec::SmallVec;
 
 use super::round::{Reply, Round};
-use crate::message::{ReadValidity, ReplicaStatus};
+use crate::interface::message::{ReadValidity, ReplicaStatus};
+use crate::record::row::Row;
 use crate::record::{Content, Record, Sibling, Summary};
-use crate::row::Row;
 use crate::store::{ScanEntry, TokenRange};
 use crate::time::Timestamp;
 

@@ -14,8 +14,8 @@ use shared::wire::scan::{
 };
 use shared::wire::{Feature, Protocol};
 
-use crate::message::ScanDetail;
-use crate::row::Row;
+use crate::interface::message::ScanDetail;
+use crate::record::row::Row;
 use crate::store::change::LEAVES;
 use crate::store::{ScanFilter, TokenRange};
 

@@ -14,10 +14,10 @@ use super::waiter::{Evaluated, Task, Waiter};
 use super::{needed, unknown};
 use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response, siblings_of};
+use crate::record::row::Row;
+use crate::record::update::{self, Change};
 use crate::record::{Author, Ballot, Content, Encoded, History, Proposal, Record, Write};
-use crate::row::Row;
 use crate::time::Timestamp;
-use crate::update::{self, Change};
 use crate::version::{Actor, Stamp, context};
 use crate::view::View;
 

@@ -11,15 +11,15 @@ use shared::wire::update::{Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace};
-use crate::busy::Busy;
 use crate::context::Context;
+use crate::context::busy::Busy;
 use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
 use crate::coordinator::settings::Settings;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
+use crate::record::row::Row;
 use crate::record::{Read, SiteContext, UpdateBatch};
-use crate::row::Row;
 use crate::store::{Outcome, StoreFailure, WriteResult};
 use crate::time::Instant;
 use crate::view::View;

@@ -9,13 +9,13 @@ use shared::id::NodeId;
 use shared::wire::rpc::{Answer, Request, Response};
 
 use super::{convergent, unavailable, unknown, value_bytes};
-use crate::busy::Busy;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
-use crate::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
-use crate::row::Row;
+use crate::interface::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
+use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -35,13 +35,13 @@ use super::forward::{Forward, put_of};
 use super::operation::Operation;
 use super::order::{Route, route};
 use super::{Coordinator, Entry, Event, Step, refuse, sites};
-use crate::busy::Busy;
+use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::input::{Intake, key_of};
-use crate::message::traffic_by_size;
+use crate::interface::input::{Intake, key_of};
+use crate::interface::message::traffic_by_size;
+use crate::record::row::Row;
 use crate::ring::phase::majority_of;
-use crate::row::Row;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::trace;
 use super::waiter::Waiter;
 use crate::context::Context;
-use crate::message::{Body, Question, VoteRequest, transfer_ms};
+use crate::interface::message::{Body, Question, VoteRequest, transfer_ms};
 use crate::record::{Motion, Record};
 use crate::ring::Nodes;
 use crate::ring::phase::majority_of;

@@ -10,8 +10,8 @@ use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 use super::waiter::{Task, Waiter};
 use crate::context::Context;
 use crate::coordinator::trace::EVENTS_MAX;
-use crate::message::KeyVote;
-use crate::row::Row;
+use crate::interface::message::KeyVote;
+use crate::record::row::Row;
 use crate::view::View;
 
 /// Adds an event to the traced requests of a batch.

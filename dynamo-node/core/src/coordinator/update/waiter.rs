@@ -13,11 +13,11 @@ use crate::context::{Caller, Context};
 use crate::coordinator::intake::{RequestIdentity, check_length, write_of};
 use crate::coordinator::settings::{Overrides, Settings};
 use crate::coordinator::stopwatch::Stopwatch;
-use crate::measure::{Decision, Kind, Measure};
+use crate::interface::measure::{Decision, Kind, Measure};
+use crate::record::row::Row;
+use crate::record::update::{self, Environment};
 use crate::record::{Ballot, Write};
-use crate::row::Row;
 use crate::time::{Instant, Timestamp};
-use crate::update::{self, Environment};
 use crate::view::View;
 
 /// A request ends up to this much early, so that its client still learns that nothing was written.

@@ -11,8 +11,8 @@ use shared::wire::update::Contents;
 
 use super::super::{Content, Losses, Record, Sibling};
 use super::{Entry, Item, Ttl, Typed};
+use crate::record::update::Change;
 use crate::time::Timestamp;
-use crate::update::Change;
 use crate::version::{Actor, Dot, Stamp};
 
 /// The write that makes a change.

@@ -8,7 +8,7 @@ use shared::wire::update::{Contents, Expiry, Operation, TtlCondition};
 
 use super::tests::{ENVIRONMENT, Replica};
 use super::*;
-use crate::update::{Draft, Environment};
+use crate::record::update::{Draft, Environment};
 
 #[derive(Debug, Clone)]
 enum Step {

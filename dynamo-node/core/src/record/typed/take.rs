@@ -8,8 +8,8 @@ use shared::wire::update::{Contents, Operation, Precondition, SetCondition, Upda
 
 use super::super::{Losses, Record};
 use super::{Author, Item, Typed};
+use crate::record::update::{Change, number};
 use crate::time::Timestamp;
-use crate::update::{Change, number};
 use crate::version::{Dot, Stamp};
 
 /// Adjusts the total that has this actor and stamp. Only the latest of each actor is kept.

@@ -9,8 +9,8 @@ use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collecti
 use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, TtlCondition, Update};
 
 use super::*;
+use crate::record::update::Environment;
 use crate::record::{Bounds, Content, Write};
-use crate::update::Environment;
 use crate::version::Actor;
 use crate::version::actor::Minter;
 use crate::version::context::{self, CausalContext, Secret};

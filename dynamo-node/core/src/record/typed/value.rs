@@ -12,8 +12,8 @@ use shared::wire::update::Contents;
 
 use super::super::{Content, Record, Sibling};
 use super::{Item, Typed};
+use crate::record::update::number;
 use crate::time::Timestamp;
-use crate::update::number;
 use crate::version::{Actor, Dot};
 
 impl Sibling {

@@ -1,6 +1,6 @@
 //! A deleted bucket's data is removed from every node, and never returns.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::client::Keys;
@@ -63,7 +63,7 @@ fn deletion_removes_only_that_bucket_from_every_disk() {
     fixture.delivered.clear();
     fixture.run_for(130_000);
     let fetched = fixture.count_delivered(|body| {
-        matches!(body, Body::AntiEntropy(dynamo_core::message::AntiEntropyMessage::Fetch { .. }))
+        matches!(body, Body::AntiEntropy(dynamo_core::interface::message::AntiEntropyMessage::Fetch { .. }))
     });
     assert_eq!(fetched, 0);
 }

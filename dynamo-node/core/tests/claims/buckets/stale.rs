@@ -1,6 +1,6 @@
 //! A node with stale metadata does not report a bucket as absent.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use shared::error::Failure;
 use shared::id::RequestId;
 use shared::wire::rpc::{Answer, Request, Verb};

@@ -40,7 +40,8 @@ fn a_write_that_waited_through_a_long_pause_is_not_started() {
     submit_large(&mut fixture, 2);
     let request =
         Request::new(RequestId(99), fixture.now_ms, 5_000, put(&fixture, KEY, &"x".repeat(50_000), 2));
-    fixture.enqueue(1, Input::Request(CallId(9_999), request, dynamo_core::input::Intake::Pipelined));
+    fixture
+        .enqueue(1, Input::Request(CallId(9_999), request, dynamo_core::interface::input::Intake::Pipelined));
     fixture.settle_after(2_000);
     assert!(matches!(finish(&mut fixture, CallId(9_999)).0, Err(Failure::Busy { .. })));
     assert!(fixture.object(1, KEY).is_none());

@@ -1,6 +1,6 @@
 //! Requests beside full links, absent owners and failed coordinators; and the limits that operators set for slow links.
 
-use dynamo_core::message::{AntiEntropyMessage, Backlog};
+use dynamo_core::interface::message::{AntiEntropyMessage, Backlog};
 use shared::wire::plan::Change;
 use shared::wire::settings::ClusterConfig;
 

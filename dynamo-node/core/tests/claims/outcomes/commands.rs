@@ -1,6 +1,6 @@
 //! Each kind of command that changes the metadata, with the cluster that it needs.
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::id::{Name, NodeId};
 use shared::quorum::Quorum;
 use shared::token::PartitionId;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use dynamo_core::effect::{FinalOutcome, Notice};
 use dynamo_core::ids::CallId;
-use dynamo_core::state::{ClusterMetadata, ClusterState};
+use dynamo_core::interface::effect::{FinalOutcome, Notice};
+use dynamo_core::metadata::{ClusterMetadata, ClusterState};
 use shared::error::Outcome;
 use shared::id::NodeId;
 use shared::wire::admin::AdminResult;

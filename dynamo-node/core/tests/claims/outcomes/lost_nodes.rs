@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_core::effect::Notice;
-use dynamo_core::message::Body;
-use dynamo_core::state::consensus::{Answer, Consensus};
+use dynamo_core::interface::effect::Notice;
+use dynamo_core::interface::message::Body;
+use dynamo_core::metadata::consensus::{Answer, Consensus};
 use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::control::{Command, Query, Report};

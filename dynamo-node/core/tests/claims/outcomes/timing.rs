@@ -1,8 +1,8 @@
 //! What a command costs, how long it is pursued, and what the audit log says afterwards.
 
-use dynamo_core::effect::{FinalOutcome, Notice};
-use dynamo_core::message::Body;
-use dynamo_core::state::consensus::{Answer, Consensus};
+use dynamo_core::interface::effect::{FinalOutcome, Notice};
+use dynamo_core::interface::message::Body;
+use dynamo_core::metadata::consensus::{Answer, Consensus};
 use shared::error::Failure;
 use shared::wire::control::Command;
 

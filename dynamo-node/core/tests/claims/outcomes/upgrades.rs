@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use dynamo_core::effect::Notice;
-use dynamo_core::state::consensus::{Ballot, Base, Vote};
+use dynamo_core::interface::effect::Notice;
+use dynamo_core::metadata::consensus::{Ballot, Base, Vote};
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::control::Command;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 
 use crate::check::sequential::{Change, Stored};
 use crate::world::World;

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::record::Ballot;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use shared::id::{Boot, NodeId};
 
 use crate::machine::Machine;

@@ -3,8 +3,8 @@
 //! > A replaced or deleted value can return if a duplicate of its write arrives late, or if its vector clock was
 //! > truncated.
 
-use dynamo_core::message::Body;
-use dynamo_core::row::Row;
+use dynamo_core::interface::message::Body;
+use dynamo_core::record::row::Row;
 use shared::wire::rpc::Verb;
 
 use crate::history::{TestKey, WriteEntry};

@@ -3,7 +3,7 @@
 //! > A write is lost if every disk that acknowledged it loses its copy before that is repaired.
 
 use dynamo_core::record::Record;
-use dynamo_core::row::Row;
+use dynamo_core::record::row::Row;
 use dynamo_core::version::Dot;
 
 use crate::check::RunConditions;

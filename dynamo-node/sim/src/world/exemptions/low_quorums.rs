@@ -15,7 +15,7 @@
 //!
 //! The count is derived from the request and the metadata. What the coordinator reports cannot lower it.
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::token::Token;

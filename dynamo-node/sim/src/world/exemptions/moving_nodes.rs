@@ -2,7 +2,7 @@
 //!
 //! > Nodes that are joining, leaving or without partitions do not count towards the two that a write needs.
 
-use dynamo_core::state::Status;
+use dynamo_core::metadata::Status;
 
 use crate::world::{World, quorum_of};
 

@@ -2,7 +2,7 @@
 //!
 //! > Until an upgrade is finished, the cluster has the guarantees of its former release.
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::metadata::ClusterState;
 use shared::wire::Protocol;
 
 use crate::setup::Setup;

@@ -7,7 +7,7 @@ mod moves;
 
 use dynamo_core::flaws::Flaws;
 use dynamo_core::ids::CallId;
-use dynamo_core::message::{Body, PurgeMessage, Question};
+use dynamo_core::interface::message::{Body, PurgeMessage, Question};
 use dynamo_core::record::Motion;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use dynamo_core::flaws::Flaws;
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::rng::Rng;

@@ -1,6 +1,6 @@
 //! Correct behaviour that the checks must accept, and similar behaviour that they must reject.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::check::catch_up::{Claim, Owners};
 use dynamo_sim::check::{Check, RunConditions, check};
 use dynamo_sim::client_workload::{ClientAction, ClientWorkload, Job};

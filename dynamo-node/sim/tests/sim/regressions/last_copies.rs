@@ -1,7 +1,7 @@
 //! One disk has the last copy of a write.
 
-use dynamo_core::input::Input;
-use dynamo_core::message::{Body, Transfer};
+use dynamo_core::interface::input::Input;
+use dynamo_core::interface::message::{Body, Transfer};
 use dynamo_core::store::TokenRange;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;

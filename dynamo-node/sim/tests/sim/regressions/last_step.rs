@@ -1,6 +1,6 @@
 //! Failures during the last step of a ring change, which evicts the nodes that do not stay.
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;

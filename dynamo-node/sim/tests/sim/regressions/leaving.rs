@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::message::{Body, Progress, Question, Transfer};
+use dynamo_core::interface::message::{Body, Progress, Question, Transfer};
 use dynamo_core::record::Motion;
 use dynamo_core::store::MemoryStore;
 use dynamo_sim::Cluster;

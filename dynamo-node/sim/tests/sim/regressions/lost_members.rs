@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use dynamo_core::message::{Body, PurgeMessage, Transfer};
+use dynamo_core::interface::message::{Body, PurgeMessage, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_core::message::{AntiEntropyMessage, Body, Transfer};
+use dynamo_core::interface::message::{AntiEntropyMessage, Body, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;

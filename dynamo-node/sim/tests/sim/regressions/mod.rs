@@ -13,7 +13,7 @@ mod repair;
 mod requests;
 
 use dynamo_core::flaws::Flaws;
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;

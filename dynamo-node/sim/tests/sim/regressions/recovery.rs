@@ -1,6 +1,6 @@
 //! Bugs in what a node concludes about its own data after a wipe, a rollback or a quarantine.
 
-use dynamo_core::message::{Body, Delta, Transfer};
+use dynamo_core::interface::message::{Body, Delta, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
 use dynamo_sim::scenario::RequestOptions;

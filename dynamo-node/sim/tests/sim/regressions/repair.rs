@@ -1,6 +1,6 @@
 //! Anti-entropy beside unreadable rows, slow peers and purges.
 
-use dynamo_core::message::{Body, PurgeMessage};
+use dynamo_core::interface::message::{Body, PurgeMessage};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::Setup;
@@ -25,7 +25,7 @@ fn misses_after_a_transient_error(t: &mut Cluster) -> bool {
 }
 
 fn is_record(body: &Body) -> bool {
-    use dynamo_core::message::AntiEntropyMessage::{Page, Records};
+    use dynamo_core::interface::message::AntiEntropyMessage::{Page, Records};
     matches!(
         body,
         Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(Page(_) | Records { .. })

@@ -1,9 +1,9 @@
 //! Bugs in the coordination of requests.
 
 use dynamo_core::config::Config;
-use dynamo_core::effect::Service;
 use dynamo_core::gateway::{Command, Condition, Expiry};
-use dynamo_core::message::Body;
+use dynamo_core::interface::effect::Service;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::clock::EPOCH_MS;
 use dynamo_sim::mutant::Mutant;

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::gateway::Kind;
 use dynamo_sim::machine::name;

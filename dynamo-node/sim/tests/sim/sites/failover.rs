@@ -1,7 +1,7 @@
 //! Users move between sites (rule P21).
 
 use dynamo_core::flaws::Flaws;
-use dynamo_core::message::Body;
+use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
 use dynamo_sim::options::{Options, Presets};

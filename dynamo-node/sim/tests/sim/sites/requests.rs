@@ -1,6 +1,6 @@
 //! What a site's clients see while other sites are slow or cut off.
 
-use dynamo_core::message::{Body, PurgeMessage};
+use dynamo_core::interface::message::{Body, PurgeMessage};
 use dynamo_sim::Cluster;
 use dynamo_sim::gateway::Kind;
 use dynamo_sim::scenario::RequestOptions;

@@ -1,7 +1,7 @@
 //! Scenarios for counters, sets and maps (rule P18). Those for a known pitfall run again with its mutant, and
 //! must fail.
 
-use dynamo_core::message::{Body, PurgeMessage};
+use dynamo_core::interface::message::{Body, PurgeMessage};
 use dynamo_sim::Cluster;
 use dynamo_sim::mutant::Mutant;
 use dynamo_sim::scenario::RequestOptions;

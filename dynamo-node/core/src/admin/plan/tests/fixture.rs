@@ -12,10 +12,10 @@ use shared::wire::plan::{Change, Plan, Share};
 use shared::wire::status::Liveness;
 
 use super::super::{ListRules, Observed, PlannerInput, Target, WaitingNode, make};
-use crate::load::Load;
-use crate::message::Integrity;
+use crate::interface::load::Load;
+use crate::interface::message::Integrity;
+use crate::metadata::{Member, Status};
 use crate::ring::Ring;
-use crate::state::{Member, Status};
 
 #[derive(Debug, Clone)]
 pub(super) struct Fixture {

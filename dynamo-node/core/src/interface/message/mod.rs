@@ -1,0 +1,582 @@
+//! The messages between nodes.
+//!
+//! Every handler tolerates loss, duplication, delay and reordering. An acknowledgement is sent only after the
+//! durability that it reports is reached.
+
+mod scan;
+mod stream;
+mod traffic;
+mod turn;
+mod vote;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use shared::error::Failure;
+use shared::id::{Boot, Name, NodeId};
+use shared::level::Durability;
+use shared::token::PartitionId;
+use shared::wire::cluster::Program;
+use shared::wire::protocol::{InfoSince, MessageSince, Protocol};
+use shared::wire::rpc::{Request, Response};
+use shared::wire::vitals::Machine;
+
+use crate::ids::OpId;
+use crate::interface::load::Load;
+use crate::metadata::consensus::{Base, Consensus};
+use crate::metadata::{ClusterMetadata, VersionId};
+use crate::record::row::Row;
+use crate::record::{Encoded, Record, RecordHash};
+use crate::store::{PurgeEpoch, Purged, Span};
+use crate::time::Timestamp;
+use crate::version::{Actor, Stamp};
+
+pub use scan::*;
+pub use stream::{StreamReply, StreamRequest};
+pub use traffic::{Backlog, expiry_ms};
+pub(crate) use traffic::{traffic_by_size, transfer_ms};
+pub use turn::Turn;
+pub use vote::{KeyVote, Question, VoteReply, VoteRequest};
+
+/// A message with its header. `from` must match the connection's certificate.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Envelope {
+    pub from: NodeId,
+    /// The sender's boot number.
+    pub boot: Boot,
+    pub to: NodeId,
+    /// The metadata version that the sender has stored.
+    pub version_id: Option<VersionId>,
+    /// Whether the sender is about to stop, so that other nodes should be preferred.
+    pub is_draining: bool,
+    pub body: Body,
+}
+
+/// A peer message. The sender of a request chooses its `op`, and the response echoes it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Body {
+    /// Stores a record on an owner, or as a hint. Answered by [`Body::Stored`] or [`Body::NotStored`].
+    Replicate(Replicate),
+    /// Acknowledges a write (rule P11).
+    Stored {
+        op: OpId,
+        /// The intended owner, if the record was stored as a hint.
+        fallback_for: Option<NodeId>,
+        /// The durability reached.
+        durability: Durability,
+        /// The replica's last-writer-wins stamp, if it is higher than the write's (rule P5).
+        #[serde(with = "InfoSince::<3>")]
+        outranked_by: Option<Stamp>,
+        /// The time spent in the store.
+        #[serde(with = "InfoSince::<3>")]
+        disk_us: u32,
+    },
+    /// Rejects a write. Nothing was stored.
+    NotStored {
+        op: OpId,
+        reason: String,
+    },
+    /// Rejects a request whose placement version differs from the replica's (rule P14). The stale node
+    /// catches up by gossip, and the request is retried.
+    WrongPlacement {
+        op: OpId,
+    },
+    /// Rejects a record that was read before the replica's purge epoch (rule P9). The sender rereads and
+    /// resends it.
+    Outdated {
+        op: OpId,
+        /// The replica's purge epoch.
+        raised: u64,
+    },
+    /// Reads a row. Answered by [`Body::ReadReply`].
+    Read {
+        op: OpId,
+        row: Row,
+        /// The partition's placement version at the sender.
+        epoch: u64,
+        /// The hash of the sender's record. A replica with the same record omits the value (rule P10).
+        known: Option<RecordHash>,
+        /// The read only polls for a change, and does not count as foreground load.
+        #[serde(with = "InfoSince::<3>")]
+        is_poll: bool,
+        /// The sender expects the value from a nearer replica, so [`Held::Digest`] is enough.
+        #[serde(with = "InfoSince::<3>")]
+        wants_digest: bool,
+        /// The sender's shortened Merkle leaf at the time of `known`. A replica with the same leaf need not read its record.
+        #[serde(with = "InfoSince::<4>")]
+        known_leaf: Option<u64>,
+    },
+    /// The response to [`Body::Read`].
+    ReadReply {
+        op: OpId,
+        held: Held,
+        /// Whether this response counts towards the quorum.
+        validity: ReadValidity,
+        /// The replica's purge epoch before the read.
+        purge_epoch: u64,
+        /// The time spent in the store.
+        #[serde(with = "InfoSince::<3>")]
+        disk_us: u32,
+    },
+    /// Forwards a client request to its coordinator: an owner, or a fallback if no owner is reachable.
+    Forward {
+        op: OpId,
+        /// Keeps the client's request id.
+        request: Box<Request>,
+        /// The sender's monotonic time, from which the request's timeout counts.
+        #[serde(with = "InfoSince::<5>")]
+        sent_us: Option<u64>,
+    },
+    /// The response to [`Body::Forward`].
+    Forwarded {
+        op: OpId,
+        response: Box<Response>,
+    },
+    /// The probe before protocol 5. Answered by [`Body::Pong`].
+    Ping,
+    Pong,
+    /// Starts a gossip round with a summary of the sender's knowledge.
+    Digest(Box<Digest>),
+    /// The updates that the receiver's digest lacked.
+    Delta(Delta),
+    /// Asks how many hints the receiver holds for the sender. Answered by [`Body::HintsHeld`], and again
+    /// after the last hint is delivered.
+    AskHints {
+        /// The sender's incarnation id.
+        incarnation: u64,
+    },
+    /// The number of hints that the sender holds for the receiver.
+    HintsHeld {
+        count: u64,
+        /// The receiver's highest boot number known to the sender, and the first incarnation id seen with it.
+        your_incarnation: Option<(Boot, u64)>,
+        /// Whether a receiver in another site should stay unready after its start.
+        #[serde(with = "InfoSince::<6>")]
+        is_awaited: bool,
+    },
+    /// Tells the receiver that it is not a member as of this version of its own lineage.
+    EvictionNotice {
+        version: u64,
+        /// True for a former member. Otherwise the node may wait to join again.
+        is_permanent: bool,
+    },
+    /// Anti-entropy.
+    AntiEntropy(AntiEntropyMessage),
+    /// Cluster bootstrap.
+    Bootstrap(BootstrapMessage),
+    /// Consensus on the cluster metadata.
+    Consensus(Consensus),
+    /// Partition transfers during a ring change.
+    Transfer(Transfer),
+    /// Tombstone collection.
+    Purge(PurgeMessage),
+    /// Describes the sender's machine, for diagnosing it when it is down. The daemon handles this, and the
+    /// core ignores it.
+    Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
+    /// Like [`Body::Replicate`] with an encoded record. Sent to owners by puts and hinted handoff.
+    ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
+    /// Reads rows for a scan. Answered by [`Body::Scanned`] or [`Body::WrongPlacement`].
+    Scan(#[serde(with = "MessageSince::<3>")] Box<ScanRead>),
+    /// The rows of a scan, or the store's error.
+    Scanned(#[serde(with = "MessageSince::<3>")] (OpId, Result<Box<ScanBatch>, String>)),
+    /// Requests the wall clock. Answered by [`Body::Clock`].
+    AskClock(#[serde(with = "MessageSince::<3>")] OpId),
+    /// The sender's own wall clock, uncorrected.
+    Clock(#[serde(with = "MessageSince::<3>")] (OpId, Timestamp)),
+    /// Requests the newest known metadata version. Answered by [`Body::Version`].
+    AskVersion(#[serde(with = "MessageSince::<3>")] OpId),
+    /// The response to [`Body::AskVersion`].
+    Version(#[serde(with = "MessageSince::<3>")] (OpId, KnownVersion)),
+    /// A request of per-key consensus. Answered by [`Body::Voted`].
+    AskVote(#[serde(with = "MessageSince::<3>")] Box<VoteRequest>),
+    /// The response to [`Body::AskVote`].
+    Voted(#[serde(with = "MessageSince::<3>")] Box<VoteReply>),
+    /// Hands a partition's writes from one coordinator to another.
+    Turn(#[serde(with = "MessageSince::<4>")] Turn),
+    /// The sender's disk is slow, so other owners should coordinate for this many milliseconds. It is repeated while
+    /// that lasts. Only protocol 4 needs it.
+    SlowDisk(#[serde(with = "MessageSince::<4>")] u32),
+    /// A probe, with the sender's monotonic time in microseconds. Answered by [`Body::ProbeReply`].
+    Probe(#[serde(with = "MessageSince::<5>")] u64),
+    ProbeReply(#[serde(with = "MessageSince::<5>")] ProbeReply),
+}
+
+/// Reports the delays that a probe does not meet itself.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProbeReply {
+    /// From the probe.
+    pub sent_us: u64,
+    /// The sender's monotonic time.
+    pub answered_us: u64,
+    /// The age of the oldest store operation that a request waits for. Zero only if there is none.
+    pub disk_ms: u64,
+    /// The delay of the send queue to the receiver.
+    pub queue_ms: u64,
+    /// The near peer that the sender's own probes find slowest, if that is an outlier.
+    pub outlier: Option<OutlierReport>,
+    /// Whether the sender may have lost its votes on the cluster metadata (rule P12).
+    #[serde(with = "InfoSince::<7>")]
+    pub lacks_votes: bool,
+    /// Whether the sender has yet to confirm that it is still a member (rule P12).
+    #[serde(with = "InfoSince::<7>")]
+    pub is_checking: bool,
+    #[serde(with = "InfoSince::<7>")]
+    pub integrity: Integrity,
+}
+
+/// How far a node has recovered from losing data (rule P7), in the partition that is furthest behind.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Integrity {
+    #[default]
+    Intact,
+    /// It has its records back. It may lack votes and hints, because some members have not responded since.
+    Abstaining,
+    Rebuilding,
+}
+
+/// One node's verdict on another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutlierReport {
+    pub node: NodeId,
+    pub is_lagging: bool,
+}
+
+/// A member's newest metadata version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownVersion {
+    /// The newest version that it knows to be decided.
+    pub decided: u64,
+    /// Whether it has accepted a proposal for the next one.
+    pub has_accepted_next: bool,
+}
+
+/// A request to merge a record into a replica.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Replicate {
+    pub op: OpId,
+    pub row: Row,
+    /// The partition's placement version at the sender.
+    pub epoch: u64,
+    /// The whole merged record, never the bare write (rule P1).
+    pub record: Arc<Record>,
+    /// Store the record as a hint for this owner. `None` if the receiver is an owner.
+    pub fallback_for: Option<NodeId>,
+    /// The durability required before acknowledging.
+    pub durability: Durability,
+    /// Whether the record contains every acknowledged write, and so may replace a corrupt row.
+    pub refills: bool,
+    /// The purge epoch of the record's source before it was read (rule P9).
+    pub purge_epoch: u64,
+}
+
+/// A request to merge a record into an owner, in the encoding that the sender stored.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ReplicateEncoded {
+    pub op: OpId,
+    pub row: Row,
+    /// The partition's placement version at the sender.
+    pub epoch: u64,
+    /// The whole merged record (rule P1).
+    pub encoded: Encoded,
+    /// The durability required before acknowledging.
+    pub durability: Durability,
+    /// The purge epoch before the record was read (rule P9).
+    pub purge_epoch: u64,
+}
+
+/// The result of reading a row on a replica.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Held {
+    /// The record matches the hash in the request.
+    Same,
+    Record(Arc<Record>),
+    /// The row does not exist.
+    Nothing,
+    /// The read failed. This never counts towards a quorum.
+    Unreadable,
+    /// Only the record's hash. It counts once the coordinator has that record (rule P10).
+    Digest(#[serde(with = "MessageSince::<3>")] RecordHash),
+}
+
+/// Determines which of a replica's responses count towards a read quorum (rule P7).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum ReadValidity {
+    /// An owner that has caught up since it started. Every response counts.
+    CaughtUp,
+    /// An owner that is still catching up. Its "not found" does not count.
+    CatchingUp,
+    /// An owner that lost data and is not yet rebuilt. No response counts.
+    LostData,
+    /// Not an owner: its "not found" does not count.
+    Fallback,
+}
+
+/// A summary of a node's gossiped state.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Digest {
+    /// The version and hash of its metadata. `None` for a waiting node.
+    pub state: Option<Base>,
+    /// The lineages from which its metadata branched.
+    pub ancestors: Vec<VersionId>,
+    pub actors: ActorSummary,
+    /// Describes the sender, since a waiting node is not in any metadata.
+    pub sender: NodeInfo,
+    /// The receiver's highest boot number known to the sender. A wiped node continues from it (invariant M4).
+    pub your_boot: Boot,
+    /// Recently seen waiting nodes, each with the milliseconds since it was seen.
+    pub waiting: Vec<(NodeId, NodeInfo, u64)>,
+    /// Members that advertise a different address than the metadata has.
+    #[serde(with = "InfoSince::<2>")]
+    pub moved: Vec<(NodeId, SocketAddr)>,
+}
+
+/// A node's description of itself. It need not be a member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeInfo {
+    pub name: Name,
+    pub address: SocketAddr,
+    /// From its configuration.
+    pub zone: Name,
+    /// Its storage usage, once known.
+    pub load: Option<Load>,
+    /// Its release. `None` if this node, or one that relayed the description, is too old to report it.
+    #[serde(with = "InfoSince::<2>")]
+    pub program: Option<Program>,
+}
+
+/// A summary of a node's actor directory.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ActorSummary {
+    /// A hash over all counts.
+    Tag(u64),
+    /// The number of actors per node. Sent when the hashes differ.
+    Counts(Vec<(NodeId, u32)>),
+}
+
+/// The updates that a peer's digest lacked.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Delta {
+    /// Set if the sender's metadata is newer.
+    pub metadata: Option<Arc<ClusterMetadata>>,
+    /// All known actors of each member whose count in the digest was lower.
+    pub actors: Vec<(NodeId, Vec<Actor>)>,
+}
+
+/// The messages of a ring change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Transfer {
+    /// Polls a participant. Answered by [`Transfer::Progress`].
+    Ask,
+    Progress(Progress),
+    /// Asks an owner to repair from the sender's old copy before that is dropped. Answered by
+    /// [`Transfer::Verified`].
+    Verify {
+        op: OpId,
+        partition: PartitionId,
+    },
+    /// The owner has synced every record of the old copy.
+    Verified {
+        op: OpId,
+    },
+}
+
+/// A node's progress in a ring change.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Progress {
+    /// Fully received partitions, each with the placement version in which it completed.
+    pub filled: Vec<(PartitionId, u64)>,
+    /// The number of old copies not yet dropped.
+    pub copies: u32,
+    /// How many of those are waiting for an owner that is down.
+    pub copies_waiting: u32,
+    /// The number of hints not yet delivered.
+    pub hints: u64,
+    /// Why the node is stalled, if known.
+    pub stalled: Option<String>,
+    /// The node's storage id, if it has drawn one (rule P12).
+    pub storage_id: Option<u64>,
+}
+
+/// The messages of tombstone collection (rule P9). The leader resends unanswered requests.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PurgeMessage {
+    /// Advances purge epochs to at least these values. Answered by [`PurgeMessage::RaiseReply`].
+    Raise {
+        op: OpId,
+        /// The target epoch of each partition.
+        to: Vec<(PartitionId, u64)>,
+    },
+    /// Reports a member's synced purge epochs.
+    RaiseReply {
+        op: OpId,
+        /// The requested partitions whose epochs are synced.
+        epochs: Vec<(PartitionId, PurgeEpoch)>,
+        /// Partitions that cannot advance, because the store was restored from a copy and must quarantine
+        /// them first.
+        behind: Vec<PartitionId>,
+    },
+    /// Asks an owner which of these exact records it has synced. Answered by [`PurgeMessage::Agreed`].
+    Agree {
+        op: OpId,
+        partition: PartitionId,
+        /// The placement version. Owners agree to nothing while the partition moves.
+        placement: u64,
+        rows: Vec<(Row, RecordHash)>,
+    },
+    /// The response to [`PurgeMessage::Agree`].
+    Agreed {
+        op: OpId,
+        partition: PartitionId,
+        /// The matching rows, and what may be purged from each by the owner's clock.
+        rows: Vec<(Row, Purged)>,
+        /// The owner's purge epoch after the read.
+        epoch: PurgeEpoch,
+    },
+    /// Tells an owner to purge rows. Answered by [`PurgeMessage::Deleted`].
+    Delete {
+        op: OpId,
+        partition: PartitionId,
+        /// The purge epoch that every member has reached.
+        epoch: u64,
+        /// Each row, its agreed hash, and what to purge from it.
+        rows: Vec<(Row, RecordHash, Purged)>,
+    },
+    /// The rows were purged, except those that had changed.
+    Deleted { op: OpId, partition: PartitionId },
+}
+
+/// The messages of an anti-entropy exchange: Merkle roots, then ever smaller spans of leaves, then row
+/// hashes, then records.
+///
+/// Exchanges only pull: the requester sends no records. Each side runs its own.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum AntiEntropyMessage {
+    /// Compares Merkle roots. Answered by [`AntiEntropyMessage::RootsReply`].
+    Roots {
+        op: OpId,
+        /// Each partition with the requester's root and purge epoch.
+        roots: Vec<(PartitionId, u128, u64)>,
+        /// Whether this is a transfer for a ring change. When N changes, owners that stay also run one.
+        #[serde(with = "InfoSince::<3>")]
+        is_fill: bool,
+    },
+    /// The response to [`AntiEntropyMessage::Roots`].
+    RootsReply {
+        op: OpId,
+        /// The partitions whose roots differ.
+        partitions: Vec<PartitionId>,
+        /// Whether the responder is rebuilding, in which case matching it proves nothing.
+        lacks_data: bool,
+        /// Partitions that were skipped because the responder has no complete copy.
+        absent: Vec<PartitionId>,
+        /// The responder's purge epochs for the other partitions, where they differ from the requester's.
+        epochs: Vec<(PartitionId, u64)>,
+        /// Whether the responder supports [`AntiEntropyMessage::Stream`].
+        #[serde(with = "InfoSince::<3>")]
+        streams: bool,
+    },
+    /// Compares one level of the Merkle tree. Answered by [`AntiEntropyMessage::SumsReply`].
+    Sums {
+        op: OpId,
+        partition: PartitionId,
+        /// The parent spans.
+        under: Vec<Span>,
+        /// The requester's sums for the [`Span::children`] of each parent, concatenated.
+        sums: Vec<u128>,
+    },
+    /// The child spans in which the responder may have records that the requester lacks.
+    SumsReply {
+        op: OpId,
+        /// Indices into the request's `sums`.
+        places: Vec<u16>,
+    },
+    /// Lists the rows in these spans. Answered by [`AntiEntropyMessage::Rows`].
+    List {
+        op: OpId,
+        partition: PartitionId,
+        /// In ring order.
+        spans: Vec<Span>,
+        /// Resume after this row.
+        after: Option<Row>,
+    },
+    /// A page of rows with their record hashes.
+    Rows {
+        op: OpId,
+        rows: Vec<(Row, RecordHash)>,
+        /// The row to resume after, if there are more.
+        next: Option<Row>,
+    },
+    /// Requests records. Answered by [`AntiEntropyMessage::Records`].
+    Fetch {
+        op: OpId,
+        partition: PartitionId,
+        rows: Vec<Row>,
+    },
+    /// The response to [`AntiEntropyMessage::Fetch`].
+    Records {
+        op: OpId,
+        /// The requested records that the responder has.
+        records: Vec<(Row, Arc<Record>)>,
+        /// The responder's purge epoch before the read.
+        purge_epoch: u64,
+    },
+    /// The responder cannot serve the request now.
+    Unavailable {
+        op: OpId,
+        reason: String,
+    },
+    /// Invites the receiver to pull these partitions, which differed in the sender's exchange. There is no
+    /// response.
+    Invite {
+        partitions: Vec<PartitionId>,
+    },
+    /// Requests a page of streamed records. Answered by [`AntiEntropyMessage::Page`].
+    Stream(#[serde(with = "MessageSince::<3>")] Box<StreamRequest>),
+    Page(#[serde(with = "MessageSince::<3>")] Box<StreamReply>),
+}
+
+/// The messages by which waiting nodes agree on the first metadata version. `op` is always the initiator's.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum BootstrapMessage {
+    /// Asks a waiting node for its promise. Answered by [`BootstrapMessage::Waiting`] or [`BootstrapMessage::Refused`].
+    Ask {
+        op: OpId,
+        /// The initiator's address.
+        address: SocketAddr,
+    },
+    /// The node has an empty store, and is now promised to this initiator alone.
+    Waiting {
+        op: OpId,
+        /// The newest protocol that it supports.
+        #[serde(with = "InfoSince::<2>")]
+        speaks: Protocol,
+    },
+    /// Delivers the first version once all nodes have promised. Answered by [`BootstrapMessage::Adopted`] or
+    /// [`BootstrapMessage::Refused`].
+    Adopt { op: OpId, metadata: Box<ClusterMetadata> },
+    /// The node has synced the metadata.
+    Adopted { op: OpId },
+    /// Rejects the bootstrap. From the initiator, this releases the promise.
+    Refused { op: OpId, failure: Failure },
+}
+
+impl AntiEntropyMessage {
+    /// The id of the request or response. An invitation has none.
+    pub(crate) fn op(&self) -> Option<OpId> {
+        match self {
+            Self::Roots { op, .. }
+            | Self::RootsReply { op, .. }
+            | Self::Sums { op, .. }
+            | Self::SumsReply { op, .. }
+            | Self::List { op, .. }
+            | Self::Rows { op, .. }
+            | Self::Fetch { op, .. }
+            | Self::Records { op, .. }
+            | Self::Unavailable { op, .. } => Some(*op),
+            Self::Stream(request) => Some(request.op),
+            Self::Page(reply) => Some(reply.op),
+            Self::Invite { .. } => None,
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! Decides whether a member serves clients: not while it may have been declared lost without knowing it (rule P12).
+
+use std::collections::BTreeSet;
+
+use shared::id::NodeId;
+
+use crate::metadata::ClusterState;
+use crate::time::Instant;
+
+/// How long a node waits for peers that do not respond.
+const TIMEOUT_MS: u64 = 3_000;
+
+/// The check of a node's own membership.
+///
+/// Half of the voters are not enough. After an override, the lost nodes are a majority, and may start together.
+#[derive(Debug)]
+pub(crate) struct MembershipCheck {
+    /// The peers that have responded with no newer metadata.
+    responded: BTreeSet<NodeId>,
+    /// Whether one of those has passed its own check.
+    has_serving_peer: bool,
+    expires_at: Instant,
+}
+
+impl MembershipCheck {
+    pub(crate) fn begin(now: Instant) -> Self {
+        Self { responded: BTreeSet::new(), has_serving_peer: false, expires_at: now.plus_ms(TIMEOUT_MS) }
+    }
+
+    /// Records a message from a member that has no newer metadata, and so knows of no removal.
+    pub(crate) fn on_response(&mut self, from: NodeId, is_serving: bool) {
+        self.responded.insert(from);
+        self.has_serving_peer |= is_serving;
+    }
+
+    pub(crate) fn is_over(&self, state: &ClusterState, me: NodeId, now: Instant) -> bool {
+        let mut peers = state.members.keys().filter(|&&node| node != me && !state.is_lost(node));
+        let voters = || state.voters().filter(|&voter| voter != me);
+        let responded = voters().filter(|voter| self.responded.contains(voter)).count();
+        now >= self.expires_at
+            || peers.all(|peer| self.responded.contains(peer))
+            || (self.has_serving_peer && 2 * responded >= voters().count())
+    }
+}
