@@ -102,7 +102,7 @@ impl Retirement {
             {
                 self.page(cx, view, rows.into_iter().map(|(row, _)| row), next);
             }
-            (RetireStep::Drop { .. }, Outcome::Lane(WriteResult { removed: true, .. })) => {
+            (RetireStep::Drop { .. }, Outcome::Row(WriteResult { removed: true, .. })) => {
                 cx.counters.dropped_records += 1;
             }
             _ => {}
@@ -175,7 +175,10 @@ impl Retirement {
         cx.charge(retired.len());
         self.stage = RetireState::Dropping { left: retired.len(), next };
         for row in retired {
-            cx.lane(view.synced(row, OpKind::Drop), Pending::Retire(RetireStep::Drop { pass: self.pass }));
+            cx.update_row(
+                view.synced(row, OpKind::Drop),
+                Pending::Retire(RetireStep::Drop { pass: self.pass }),
+            );
         }
     }
 

@@ -15,7 +15,7 @@ use crate::record::row::Row;
 use crate::ring::Nodes;
 use crate::ring::phase::Placed;
 use crate::ring::preference::PreferenceList;
-use crate::store::{LaneOp, OpKind, Raise, TokenRange};
+use crate::store::{OpKind, Raise, RowOp, TokenRange};
 use crate::time::Timestamp;
 use crate::version::Dot;
 use crate::version::directory::ActorDirectory;
@@ -166,14 +166,14 @@ impl<'a> View<'a> {
     }
 
     /// Builds a synced store operation on a row.
-    pub(crate) fn synced(&self, row: Row, kind: OpKind) -> LaneOp {
-        self.lane(row, Durability::Synced, kind)
+    pub(crate) fn synced(&self, row: Row, kind: OpKind) -> RowOp {
+        self.row_op(row, Durability::Synced, kind)
     }
 
     /// Builds a store operation on a row.
-    pub(crate) fn lane(&self, row: Row, durability: Durability, kind: OpKind) -> LaneOp {
+    pub(crate) fn row_op(&self, row: Row, durability: Durability, kind: OpKind) -> RowOp {
         let partition = self.partition_of(&row);
-        LaneOp { partition, arc: self.arc(partition), row, durability, kind }
+        RowOp { partition, arc: self.arc(partition), row, durability, kind }
     }
 
     /// Resolves a dot's actor to its node, for display.

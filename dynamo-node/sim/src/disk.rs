@@ -12,7 +12,7 @@ use dynamo_core::record::row::Row;
 use dynamo_core::record::{Motion, Record};
 use dynamo_core::store::op::{Minters, repair_leaf};
 use dynamo_core::store::{
-    Change, Found, LaneOp, MemoryStore, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreQuery,
+    Change, Found, MemoryStore, OpKind, Outcome, Quarantine, Raise, RowOp, StoreFailure, StoreQuery,
     StoreView, Sweep, Ticket, answer, quarantine, raise, run, sweep,
 };
 use dynamo_core::time::Timestamp;
@@ -114,7 +114,7 @@ struct Lane {
 #[derive(Debug)]
 pub enum Task {
     /// A read-merge-write.
-    Run(LaneOp),
+    Run(RowOp),
     /// A step of removing an old copy.
     Sweep(Sweep),
     /// Raises a partition's purge epoch.
@@ -242,7 +242,7 @@ impl Disk {
     }
 
     /// The next operation of a lane, if it is on a row.
-    pub(crate) fn next_op(&self, lane: usize) -> Option<&LaneOp> {
+    pub(crate) fn next_op(&self, lane: usize) -> Option<&RowOp> {
         if let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? { Some(op) } else { None }
     }
 
@@ -303,7 +303,7 @@ impl Disk {
         Ok(match task {
             Task::Run(op) => {
                 let (write_result, changes) = mutant::run(*mutant, op, live, minters, run)?;
-                (Some(Outcome::Lane(write_result)), changes)
+                (Some(Outcome::Row(write_result)), changes)
             }
             Task::Sweep(step) => {
                 let (swept, changes) = sweep(&step, live, minters)?;

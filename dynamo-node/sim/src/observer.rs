@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{AntiEntropyMessage, Body, Envelope, Held, PurgeMessage};
 use dynamo_core::metadata::consensus::Consensus;
-use dynamo_core::store::{HintBody, LaneOp, OpKind, Ticket, WriteResult};
+use dynamo_core::store::{HintBody, OpKind, RowOp, Ticket, WriteResult};
 use dynamo_core::version::Dot;
 use shared::id::{NodeId, RequestId};
 
@@ -33,7 +33,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    pub(crate) fn on_store(&mut self, at: usize, ticket: Ticket, op: &LaneOp, coverage: &mut Coverage) {
+    pub(crate) fn on_store(&mut self, at: usize, ticket: Ticket, op: &RowOp, coverage: &mut Coverage) {
         let purpose = match &op.kind {
             OpKind::Coordinate { write, as_owner, absent, .. } => {
                 if *as_owner && !absent.is_empty() {

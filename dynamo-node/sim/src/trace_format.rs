@@ -13,7 +13,7 @@ pub(crate) fn of_input(input: &Input) -> String {
         Input::Peer(envelope) => of_envelope("from", envelope.from, envelope),
         Input::Applied(ticket, Outcome::Query(Found::Sums(_))) => format!("{ticket:?} sums"),
         Input::Applied(ticket, Outcome::Query(found)) => truncate(format!("{ticket:?} found {found:?}")),
-        Input::Applied(ticket, Outcome::Lane(write_result)) => {
+        Input::Applied(ticket, Outcome::Row(write_result)) => {
             truncate(format!("{ticket:?} applied {write_result:?}"))
         }
         other => truncate(format!("{other:?}")),
@@ -26,7 +26,7 @@ pub(crate) fn of_effect(effect: &Effect) -> String {
         Effect::Store(ticket, StoreOp::Query(StoreQuery::Sums { .. })) => format!("{ticket:?} sums"),
         Effect::Store(ticket, StoreOp::Query(StoreQuery::Roots { .. })) => format!("{ticket:?} roots"),
         Effect::Store(ticket, StoreOp::Query(query)) => truncate(format!("{ticket:?} query {query:?}")),
-        Effect::Store(ticket, StoreOp::Lane(op)) => truncate(format!("{ticket:?} {op:?}")),
+        Effect::Store(ticket, StoreOp::Row(op)) => truncate(format!("{ticket:?} {op:?}")),
         Effect::Store(ticket, StoreOp::Keep(_)) => format!("{ticket:?} keep"),
         other => truncate(format!("{other:?}")),
     }

@@ -33,7 +33,7 @@ impl Completion {
 
     /// Whether delivery can wait for the `Synced` that follows, because no new version has to be replicated.
     pub(crate) fn can_wait_for_sync(&self) -> bool {
-        matches!(self, Self::Applied(_, Outcome::Lane(write_result)) if write_result.minted.is_none())
+        matches!(self, Self::Applied(_, Outcome::Row(write_result)) if write_result.minted.is_none())
     }
 
     /// Converts this to an input of the core, or returns why the store has failed.

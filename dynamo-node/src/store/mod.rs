@@ -266,7 +266,7 @@ impl Drop for Store {
 /// The task for an operation, and the token that selects its shard.
 fn task_of(ticket: Ticket, op: StoreOp) -> (Token, Task) {
     match op {
-        StoreOp::Lane(op) => (op.row.token(), Task::Run(ticket, op)),
+        StoreOp::Row(op) => (op.row.token(), Task::Run(ticket, op)),
         StoreOp::Sweep(step) => (step.arc.first, Task::Sweep(ticket, step)),
         StoreOp::Raise(step) => (step.arc.first, Task::Raise(ticket, step)),
         StoreOp::Quarantine(step) => (step.arc.first, Task::Quarantine(ticket, step)),

@@ -22,7 +22,7 @@ use crate::interface::message::{Body, Envelope};
 use crate::interface::pending::{Pending, PendingTable, PurgeStep};
 use crate::metadata::VersionId;
 use crate::record::row::Row;
-use crate::store::{LaneOp, Raise, StoreOp, StoreQuery, Ticket};
+use crate::store::{Raise, RowOp, StoreOp, StoreQuery, Ticket};
 use crate::time::{Instant, Now, Timestamp};
 
 /// The origin of an operation, which receives its response.
@@ -123,7 +123,7 @@ impl Context<'_> {
 
     /// Submits a store operation. `pending` identifies the module that receives its completions.
     pub(crate) fn store(&mut self, op: StoreOp, pending: Pending) {
-        let value_bytes = if let StoreOp::Lane(op) = &op { op.kind.value_bytes() } else { 0 };
+        let value_bytes = if let StoreOp::Row(op) = &op { op.kind.value_bytes() } else { 0 };
         let ticket = self.ticket(pending, value_bytes);
         self.effects.push(Effect::Store(ticket, op));
     }
@@ -197,8 +197,8 @@ impl Context<'_> {
     }
 
     /// Submits a read-merge-write of one row.
-    pub(crate) fn lane(&mut self, op: LaneOp, pending: Pending) {
-        self.store(StoreOp::Lane(op), pending);
+    pub(crate) fn update_row(&mut self, op: RowOp, pending: Pending) {
+        self.store(StoreOp::Row(op), pending);
     }
 
     /// Advances the local purge epoch to a peer's. The store reports a failure if it is more than one behind.

@@ -329,7 +329,7 @@ impl Handoff {
         if target == cx.me.node {
             let Replicate { op, row, record, purge_epoch, .. } = replicate;
             let merge = view.synced(row, OpKind::Merge { record, purge_epoch });
-            return cx.lane(merge, Pending::Handoff(HandoffStep::Merge { owner: self.owner, op }));
+            return cx.update_row(merge, Pending::Handoff(HandoffStep::Merge { owner: self.owner, op }));
         }
         cx.send(target, Body::Replicate(replicate));
     }
@@ -431,7 +431,7 @@ impl Handoff {
     fn submit_delete(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, kind: OpKind) {
         self.deleting.insert(row.clone());
         let owner = self.owner;
-        cx.lane(view.synced(row.clone(), kind), Pending::Handoff(HandoffStep::Delete { owner, row }));
+        cx.update_row(view.synced(row.clone(), kind), Pending::Handoff(HandoffStep::Delete { owner, row }));
     }
 }
 

@@ -84,7 +84,7 @@ impl Hints {
                     self.advance(cx, view, owner);
                 }
             }
-            (HandoffStep::Delete { owner, row }, Outcome::Lane(write_result)) => {
+            (HandoffStep::Delete { owner, row }, Outcome::Row(write_result)) => {
                 let was_dropped = view.is_retired(&row);
                 let counters = &mut *cx.counters;
                 let forgotten =

@@ -218,7 +218,7 @@ impl ShardScope<'_> {
 
     fn applied(&mut self, ticket: Ticket, outcome: Outcome) {
         // The acknowledgement reports it after the sync.
-        if let Outcome::Lane(write_result) = &outcome
+        if let Outcome::Row(write_result) = &outcome
             && let Some(Pending::Replica(ReplicaStep::Store { outranked_by, .. })) =
                 self.shard.pending.get_mut(ticket)
         {

@@ -45,7 +45,7 @@ pub(super) fn ask(
                         };
                         let kind = OpKind::Purge { hash, what, epoch };
                         let step = PurgeStep::Delete { records, entries };
-                        cx.lane(view.lane(row, Durability::Synced, kind), Pending::Purge(step));
+                        cx.update_row(view.row_op(row, Durability::Synced, kind), Pending::Purge(step));
                     }
                 }
                 let first = view.arc(partition).first;

@@ -184,7 +184,7 @@ impl Purger {
             (PurgeStep::Agree { to, op, partition }, Outcome::Query(Found::Agreed { rows, epoch })) => {
                 member::agreed(cx, view, PurgeStep::AgreeSynced { to, op, partition, rows, epoch });
             }
-            (PurgeStep::Delete { records, entries }, Outcome::Lane(WriteResult { removed: true, .. })) => {
+            (PurgeStep::Delete { records, entries }, Outcome::Row(WriteResult { removed: true, .. })) => {
                 cx.counters.reaped_records += records;
                 cx.counters.retired_entries += entries;
             }

@@ -42,7 +42,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
             reply(cx, &step, KeyVote::Failed(Busy::Store.failure(cx)));
         }
         (Question::Vote(motion), None) => {
-            cx.lane(
+            cx.update_row(
                 view.synced(row, OpKind::Vote { motion: Box::new(motion), purge_epoch }),
                 Pending::Acceptor(step),
             );
@@ -58,7 +58,7 @@ pub(crate) fn applied(
     outcome: Outcome,
 ) -> Option<KeyVote> {
     let (record, purge_epoch) = match outcome {
-        Outcome::Lane(write_result) => return voted(cx, step, write_result),
+        Outcome::Row(write_result) => return voted(cx, step, write_result),
         Outcome::Query(Found::Same { purge_epoch }) => (None, purge_epoch),
         Outcome::Query(Found::Held { record, purge_epoch, .. }) => {
             (Some(record.unwrap_or_default()), purge_epoch)

@@ -54,7 +54,7 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
         fallback_for,
         outranked_by: None,
     });
-    cx.lane(view.lane(row, durability, kind), pending);
+    cx.update_row(view.row_op(row, durability, kind), pending);
 }
 
 /// Stores a pre-encoded record, as an owner.
@@ -71,7 +71,7 @@ pub(crate) fn store_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, 
         fallback_for: None,
         outranked_by: None,
     });
-    cx.lane(view.lane(row, durability, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
+    cx.update_row(view.row_op(row, durability, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
 }
 
 /// The rejection of a write, for reasons other than its content. `is_target`: this node is an owner or a
@@ -165,7 +165,7 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
             let validity = view.validity(row).max(*validity);
             cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us: cx.disk_us });
         }
-        (ReplicaStep::Store { .. }, Outcome::Lane(write_result)) => {
+        (ReplicaStep::Store { .. }, Outcome::Row(write_result)) => {
             cx.counters.lww_losses += write_result.losses.lww;
             cx.counters.superseded_overflow += write_result.losses.superseded_overflow;
         }

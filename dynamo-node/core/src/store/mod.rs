@@ -1,6 +1,6 @@
 //! The storage interface, and the pure functions behind its operations.
 //!
-//! An operation is a whole read-merge-write (rule P2). It runs in its partition's store shard (*lane*), over
+//! An operation is a whole read-merge-write (rule P2). It runs in its partition's store shard, over
 //! a [`StoreView`] of everything applied so far. The real store and the simulated disk share these functions.
 //!
 //! An operation completes twice. Once *applied*, it is visible to reads and may be replicated. Once *synced*,
@@ -32,7 +32,7 @@ pub use epoch::{Raise, Raised, raise};
 pub use found::{Found, Hint, Purgeable};
 #[cfg(feature = "testing")]
 pub use memory::MemoryStore;
-pub use op::{LaneOp, OpKind, Purged, WriteResult, run};
+pub use op::{OpKind, Purged, RowOp, WriteResult, run};
 pub use page::{NextPage, PageRead, RecordPage};
 pub use quarantine::{Quarantine, QuarantineProgress, quarantine};
 pub use query::StoreQuery;
@@ -55,11 +55,11 @@ use crate::record::row::Row;
 /// A request from the core to the store.
 ///
 /// Unless noted otherwise, it completes with `Applied` and then `Synced`, or with `Failed`, having changed
-/// nothing. Only [`Self::Lane`] has a choice of durability; all other writes are synced.
+/// nothing. Only [`Self::Row`] has a choice of durability; all other writes are synced.
 #[derive(Debug, Clone, PartialEq)]
 pub enum StoreOp {
     /// A read-merge-write of one row.
-    Lane(LaneOp),
+    Row(RowOp),
     /// Deletes part of an old copy. It runs in order in the partition's shard, and is never rejected for lack
     /// of space.
     Sweep(Sweep),
@@ -86,7 +86,7 @@ pub enum StoreOp {
 /// The result of a [`StoreOp`], reported with `Applied`.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Outcome {
-    Lane(WriteResult),
+    Row(WriteResult),
     Swept(Swept),
     Raised(Raised),
     QuarantineProgress(QuarantineProgress),

@@ -25,7 +25,7 @@ use crate::version::{Actor, Dot, Stamp};
 
 /// One operation on one row.
 #[derive(Debug, Clone, PartialEq)]
-pub struct LaneOp {
+pub struct RowOp {
     pub row: Row,
     /// The row's partition, which selects the minter and the purge epoch.
     pub partition: PartitionId,
@@ -176,7 +176,7 @@ impl Purged {
     }
 }
 
-/// The result of a [`LaneOp`].
+/// The result of a [`RowOp`].
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct WriteResult {
     /// The resulting object or hint, whichever the operation addressed. `None`: there is none.
@@ -213,7 +213,7 @@ pub type Minters = BTreeMap<PartitionId, Minter>;
 /// On failure nothing is to be written. A storage error also drops the partition's minter, since an actor
 /// that cannot read its own writes must not continue.
 pub fn run(
-    op: LaneOp,
+    op: RowOp,
     store: &impl StoreView,
     minters: &mut Minters,
 ) -> Result<(WriteResult, Vec<Change>), StoreFailure> {
@@ -226,8 +226,8 @@ pub fn run(
     done.map(|(write_result, changes)| (WriteResult { purge_epoch, ..write_result }, changes))
 }
 
-fn run_kind(op: LaneOp, store: &impl StoreView, minters: &mut Minters) -> Done {
-    let LaneOp { row, partition, arc, kind, .. } = op;
+fn run_kind(op: RowOp, store: &impl StoreView, minters: &mut Minters) -> Done {
+    let RowOp { row, partition, arc, kind, .. } = op;
     let place = |is_owner| PartitionRole { partition, arc, is_owner };
     match kind {
         OpKind::Coordinate { write, fresh, as_owner, absent, bounds } => {

@@ -205,11 +205,11 @@ impl Cluster {
             StoreOp::Query(query) => {
                 (Some(Outcome::Query(counts.allocations_of(|| answer(&query, &*store).unwrap()))), None)
             }
-            StoreOp::Lane(op) => {
+            StoreOp::Row(op) => {
                 let durability = op.durability;
                 let (result, changes) = counts.allocations_of(|| run(op, &*store, minters).unwrap());
                 changes.iter().for_each(|change| store.apply(change));
-                (Some(Outcome::Lane(result)), Some(durability))
+                (Some(Outcome::Row(result)), Some(durability))
             }
             StoreOp::Keep(_) | StoreOp::Barrier { .. } => (None, Some(Durability::Synced)),
             other => panic!("unexpected in a healthy cluster without deletions: {other:?}"),

@@ -7,7 +7,7 @@ use dynamo_core::record::row::Row;
 use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
-    Change, LaneOp, MemoryStore, OpKind, PurgeEpoch, Raised, StoreFailure, StoreQuery, StoreView, Ticket,
+    Change, MemoryStore, OpKind, PurgeEpoch, Raised, RowOp, StoreFailure, StoreQuery, StoreView, Ticket,
     WriteResult,
 };
 use dynamo_core::version::actor::Minter;
@@ -31,10 +31,10 @@ pub(super) type Done = Result<(WriteResult, Vec<Change>), StoreFailure>;
 /// Runs a lane's operation as the mutant would, if there is one.
 pub(crate) fn run(
     mutant: Option<Mutant>,
-    mut op: LaneOp,
+    mut op: RowOp,
     contents: &mut MemoryStore,
     minters: &mut Minters,
-    run: impl Fn(LaneOp, &MemoryStore, &mut Minters) -> Done,
+    run: impl Fn(RowOp, &MemoryStore, &mut Minters) -> Done,
 ) -> Done {
     let partition = op.partition;
     let minter = minters.get(&partition).copied();
@@ -155,7 +155,7 @@ pub(crate) fn minters_from_disk(
 }
 
 /// Applies the mutant to a submitted store operation.
-pub(crate) fn storing(mutant: Mutant, op: &mut LaneOp) {
+pub(crate) fn storing(mutant: Mutant, op: &mut RowOp) {
     if mutant == Mutant::BufferedSaidToBeSynced {
         op.durability = Durability::Buffered;
     }

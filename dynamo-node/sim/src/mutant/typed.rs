@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dynamo_core::record::Record;
 use dynamo_core::store::op::Minters;
-use dynamo_core::store::{LaneOp, MemoryStore, OpKind, Purged, WriteResult};
+use dynamo_core::store::{MemoryStore, OpKind, Purged, RowOp, WriteResult};
 use dynamo_core::time::Timestamp;
 
 use super::store::Done;
@@ -65,10 +65,10 @@ pub(crate) fn tamper(mutant: Mutant, kind: &mut OpKind, held: Option<&Record>, w
 
 /// Runs an update, and drops the clock entries of actors that own nothing in its result.
 pub(super) fn run_and_cut(
-    op: LaneOp,
+    op: RowOp,
     contents: &MemoryStore,
     minters: &mut Minters,
-    run: impl Fn(LaneOp, &MemoryStore, &mut Minters) -> Done,
+    run: impl Fn(RowOp, &MemoryStore, &mut Minters) -> Done,
 ) -> Done {
     let (write_result, mut changes) = run(op.clone(), contents, minters)?;
     let mut updated = contents.clone();
@@ -76,7 +76,7 @@ pub(super) fn run_and_cut(
     let Some(record) = updated.objects.get(&op.row) else { return Ok((write_result, changes)) };
     let what = Purged::Entries(record.spare_entries().collect());
     let (cut, more) =
-        run(LaneOp { kind: OpKind::Purge { hash: record.hash(), what, epoch: 0 }, ..op }, &updated, minters)?;
+        run(RowOp { kind: OpKind::Purge { hash: record.hash(), what, epoch: 0 }, ..op }, &updated, minters)?;
     changes.extend(more);
     Ok((WriteResult { record: cut.record, encoded: None, ..write_result }, changes))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_core::interface::message::Body;
 use dynamo_core::record::row::Row;
-use dynamo_core::store::{LaneOp, OpKind};
+use dynamo_core::store::{OpKind, RowOp};
 use shared::id::RequestId;
 
 /// A coordinator asked its store for a new version.
@@ -35,7 +35,7 @@ impl Coordination {
         }
     }
 
-    pub(super) fn on_store(&mut self, at_us: u64, machine: usize, op: &LaneOp) {
+    pub(super) fn on_store(&mut self, at_us: u64, machine: usize, op: &RowOp) {
         let request = match &op.kind {
             OpKind::Coordinate { write, .. } => Some(write.request),
             OpKind::Update { .. } => None,

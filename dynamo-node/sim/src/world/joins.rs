@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
-use dynamo_core::store::{LaneOp, OpKind, Purged};
+use dynamo_core::store::{OpKind, Purged, RowOp};
 
 use super::World;
 use crate::check::Check;
@@ -43,7 +43,7 @@ impl World {
     /// Inspects the next operation of a lane before it runs. `None` if there is nothing to check afterwards.
     pub(super) fn before_typed(&mut self, position: usize, lane: usize) -> Option<Pending> {
         let disk = &self.machines.get(position)?.disk;
-        let LaneOp { row, kind, .. } = disk.next_op(lane)?;
+        let RowOp { row, kind, .. } = disk.next_op(lane)?;
         if let OpKind::Update { as_owner, .. } = kind {
             self.coverage.add("convergent update coordinated by a fallback", (!as_owner).into());
         }

@@ -23,7 +23,7 @@ impl World {
             }
             Effect::Store(_, StoreOp::Raise(_)) => Moment::Purge,
             Effect::Store(_, StoreOp::Sweep(_)) => Moment::Release,
-            Effect::Store(_, StoreOp::Lane(op)) => match op.kind {
+            Effect::Store(_, StoreOp::Row(op)) => match op.kind {
                 OpKind::Vote { .. } => Moment::KeyVote,
                 OpKind::DeleteHint { .. } => Moment::Release,
                 _ => return,

@@ -22,7 +22,7 @@ impl World {
     pub(super) fn store(&mut self, position: usize, ticket: Ticket, op: StoreOp) {
         let partitions = self.metadata.state.partitions;
         let task = match op {
-            StoreOp::Lane(mut op) => {
+            StoreOp::Row(mut op) => {
                 if matches!(op.kind, OpKind::Coordinate { .. }) && self.registry.purged.contains_key(&op.row)
                 {
                     self.coverage.count("key written again after a purge");
@@ -98,7 +98,7 @@ impl World {
         if let Some(before) = unquarantined.filter(|_| self.machine(position).was_wiped) {
             self.note_differences(position, &before);
         }
-        if let (Some((owner, row, Some(record))), Ok(Some(Outcome::Lane(WriteResult { forgot: true, .. })))) =
+        if let (Some((owner, row, Some(record))), Ok(Some(Outcome::Row(WriteResult { forgot: true, .. })))) =
             (hint, &executed.result)
         {
             self.check_hint_deletion(position, executed.ticket, owner, &row, &record);
@@ -117,19 +117,19 @@ impl World {
                     self.check_visible(position, row);
                     if let Some(pending) = typed {
                         let has_removed =
-                            matches!(outcome, Some(Outcome::Lane(WriteResult { removed: true, .. })));
+                            matches!(outcome, Some(Outcome::Row(WriteResult { removed: true, .. })));
                         self.after_typed(position, row, pending, has_removed);
                     }
                 }
                 match (&outcome, purged) {
-                    (Some(Outcome::Lane(WriteResult { removed: true, record, .. })), Some((row, before))) => {
+                    (Some(Outcome::Row(WriteResult { removed: true, record, .. })), Some((row, before))) => {
                         self.note_owners_at_purge(position, &row);
                         self.purged(row, &before, record.as_deref());
                     }
                     (Some(Outcome::QuarantineProgress(put)), _) => self.quarantine(position, *put),
                     _ => {}
                 }
-                if let Some(Outcome::Lane(write_result)) = &outcome {
+                if let Some(Outcome::Row(write_result)) = &outcome {
                     if write_result.losses.superseded_overflow > 0 {
                         self.overflowed_rows.extend(row.clone());
                     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::store::TokenRange;
-use dynamo_core::store::{LaneOp, OpKind, Outcome, Sweep, Swept, Ticket};
+use dynamo_core::store::{OpKind, Outcome, RowOp, Sweep, Swept, Ticket};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
@@ -80,7 +80,7 @@ fn sweep_steps_are_atomic_and_resume_after_power_loss() {
             let partition = partitions().of(row.token());
             *(if partition == SWEPT { &mut given_up } else { &mut kept }) += 1;
             let kind = OpKind::Merge { record: record(), purge_epoch: 0 };
-            let op = LaneOp { row, partition, arc: arc(partition), durability: Durability::Synced, kind };
+            let op = RowOp { row, partition, arc: arc(partition), durability: Durability::Synced, kind };
             run(&mut disk, &mut rng, ticket, Task::Run(op));
             if given_up == ROWS {
                 break;

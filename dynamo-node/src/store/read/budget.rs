@@ -1,7 +1,7 @@
 //! Charges the large records that the store hands to requests.
 
 use dynamo_core::record::Record;
-use dynamo_core::store::{Found, LaneOp, OpKind, StoreFailure, StoreQuery, WriteResult};
+use dynamo_core::store::{Found, OpKind, RowOp, StoreFailure, StoreQuery, WriteResult};
 use shared::token::Token;
 
 use crate::record_memory::{LARGE_BYTES, Use};
@@ -17,7 +17,7 @@ pub(crate) fn use_of_query(query: &StoreQuery) -> Option<(Use, Token)> {
 }
 
 /// Only a put that has yet to begin can be refused. An update is charged for its read.
-pub(crate) fn use_of_write(op: &LaneOp) -> Option<(Use, Token)> {
+pub(crate) fn use_of_write(op: &RowOp) -> Option<(Use, Token)> {
     matches!(op.kind, OpKind::Coordinate { .. }).then(|| (Use::Write, op.row.token()))
 }
 

@@ -29,7 +29,7 @@ fn write_carts(fixture: &mut Fixture, numbers: Range<u64>, items: usize) {
         let (mut record, write) = (Record::default(), write(script.draw().into(), cart.into_bytes()));
         record.mint(write, &mut Minter::new(Actor(script.draw())), Actor(0), &Bounds::NONE).unwrap();
         let merge = OpKind::Merge { record: Arc::new(record), purge_epoch: 0 };
-        tickets.push(fixture.submit(StoreOp::Lane(op(&row(&format!("cart:{number}")), merge))));
+        tickets.push(fixture.submit(StoreOp::Row(op(&row(&format!("cart:{number}")), merge))));
     }
     tickets.into_iter().for_each(|ticket| _ = fixture.synced(ticket));
 }

@@ -12,7 +12,7 @@ use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::store::change::leaf_of;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreOp, StoreQuery, StoreView,
+    Found, HintBody, OpKind, Outcome, RowOp, StoreFailure, StoreOp, StoreQuery, StoreView,
 };
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
@@ -46,7 +46,7 @@ fn write_batches(dir: &Path, seed: u64, batches: usize) -> Script {
     while script.model.history.iter().filter(|(_, changes)| !changes.is_empty()).count() < batches {
         let mut op = script.op();
         op.durability = Durability::Synced;
-        if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
+        if script.model.run(StoreOp::Row(op.clone())).is_ok() {
             fixture.run_durably(op);
         }
     }
@@ -338,9 +338,9 @@ fn corrupt_conflict(dir: &Path, seed: u64) -> (Script, Row) {
     (script, row)
 }
 
-fn op(row: &Row, kind: OpKind) -> LaneOp {
+fn op(row: &Row, kind: OpKind) -> RowOp {
     let (partition, arc) = arc_of(row);
-    LaneOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
+    RowOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
 }
 
 #[test]
@@ -373,7 +373,7 @@ fn a_corrupt_record_fails_only_its_own_reads() {
 
     // Repair replaces the record, and corrects all data derived from it.
     let refill = op(&row, OpKind::Repair { record: Arc::clone(&record), purge_epoch });
-    script.model.run(StoreOp::Lane(refill.clone())).unwrap();
+    script.model.run(StoreOp::Row(refill.clone())).unwrap();
     let refilled = fixture.run_durably(refill);
     assert_eq!(refilled.record.as_ref(), Some(&record));
     assert_eq!(fixture.rows(), script.model.rows());
@@ -386,7 +386,7 @@ fn a_corrupt_record_is_dropped_with_its_index_entries() {
     let (mut script, row) = corrupt_conflict(dir.path(), 36);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let conflicts = fixture.store.status().conflicts;
-    script.model.run(StoreOp::Lane(op(&row, OpKind::Drop))).unwrap();
+    script.model.run(StoreOp::Row(op(&row, OpKind::Drop))).unwrap();
     assert!(fixture.run_durably(op(&row, OpKind::Drop)).removed);
     assert_eq!(fixture.rows(), script.model.rows());
     assert_eq!(fixture.store.status().conflicts, conflicts - 1);

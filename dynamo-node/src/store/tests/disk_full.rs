@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::store::{LaneOp, OpKind, StoreOp};
+use dynamo_core::store::{OpKind, RowOp, StoreOp};
 use rustix::fs::{FallocateFlags, fallocate};
 use shared::level::Durability;
 
@@ -77,7 +77,7 @@ fn drop_all(fixture: &mut Fixture, keys: std::ops::Range<u32>) {
     let drop_one = |key| {
         let row = row(&format!("key {key}"));
         let (partition, arc) = arc_of(&row);
-        StoreOp::Lane(LaneOp { row, partition, arc, durability: Durability::Synced, kind: OpKind::Drop })
+        StoreOp::Row(RowOp { row, partition, arc, durability: Durability::Synced, kind: OpKind::Drop })
     };
     let tickets: Vec<_> = keys.map(|key| fixture.submit(drop_one(key))).collect();
     for ticket in tickets {

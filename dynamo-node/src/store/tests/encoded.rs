@@ -21,7 +21,7 @@ fn after(mut record: Record, request: u8, write: impl Fn(u128) -> Write) -> Reco
 }
 
 fn submit(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
-    fixture.submit(StoreOp::Lane(op(OpKind::MergeEncoded { encoded, purge_epoch: 0 })))
+    fixture.submit(StoreOp::Row(op(OpKind::MergeEncoded { encoded, purge_epoch: 0 })))
 }
 
 fn merge(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
@@ -66,7 +66,7 @@ fn a_value_dropped_by_last_writer_wins_is_reported() {
     merge(&mut fixture, Encoded::of(&after(Record::default(), 1, lww)));
     let ticket = merge(&mut fixture, Encoded::of(&after(Record::default(), 2, lww)));
     assert!(
-        matches!(fixture.outcome(ticket), Ok(Outcome::Lane(write_result)) if write_result.losses.lww == 1)
+        matches!(fixture.outcome(ticket), Ok(Outcome::Row(write_result)) if write_result.losses.lww == 1)
     );
     fixture.store.close();
 }

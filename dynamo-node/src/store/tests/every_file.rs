@@ -154,7 +154,7 @@ fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
     while written(script) < batches {
         let mut op = script.op();
         op.durability = Durability::Synced;
-        if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
+        if script.model.run(StoreOp::Row(op.clone())).is_ok() {
             fixture.run_durably(op);
         }
     }

@@ -27,8 +27,8 @@ fn child() {
         let record = script.foreign(&row);
         let (partition, arc) = arc_of(&row);
         let kind = dynamo_core::store::OpKind::Merge { record, purge_epoch: 0 };
-        let op = dynamo_core::store::LaneOp { row, partition, arc, durability: Durability::Synced, kind };
-        let ticket = fixture.submit(StoreOp::Lane(op));
+        let op = dynamo_core::store::RowOp { row, partition, arc, durability: Durability::Synced, kind };
+        let ticket = fixture.submit(StoreOp::Row(op));
         while !fixture.synced.contains_key(&ticket) {
             fixture.listen();
             if !fixture.poisoned.is_empty() {

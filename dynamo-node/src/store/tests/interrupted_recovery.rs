@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use byteview::ByteView;
 use dynamo_core::durable::Recovery;
 use dynamo_core::record::row::Row;
-use dynamo_core::store::{LaneOp, OpKind, StoreOp};
+use dynamo_core::store::{OpKind, RowOp, StoreOp};
 use shared::level::Durability;
 
 use super::crash_images::{Image, Stepper};
@@ -178,7 +178,7 @@ fn write(fixture: &mut Fixture, script: &mut Script, part: Part) {
     for row in part.rows() {
         let (partition, arc) = arc_of(&row);
         let kind = OpKind::Merge { record: script.foreign(&row), purge_epoch: 0 };
-        fixture.run_durably(LaneOp { row, partition, arc, durability: Durability::Synced, kind });
+        fixture.run_durably(RowOp { row, partition, arc, durability: Durability::Synced, kind });
     }
 }
 

@@ -86,7 +86,7 @@ impl Fixture {
         record.mint(write(1, b"milk".to_vec()), &mut Minter::new(Actor(1)), Actor(0), &Bounds::NONE).unwrap();
         let merge = OpKind::Merge { record: Arc::new(record), purge_epoch: 0 };
         let rows = keys.map(|key| Row::new(BucketId(bucket), Key::new(key).unwrap()));
-        let tickets: Vec<_> = rows.map(|row| self.submit(StoreOp::Lane(op(&row, merge.clone())))).collect();
+        let tickets: Vec<_> = rows.map(|row| self.submit(StoreOp::Row(op(&row, merge.clone())))).collect();
         tickets.into_iter().for_each(|ticket| _ = self.synced(ticket));
     }
 }
@@ -174,8 +174,8 @@ fn an_upgraded_store_lists_correctly_while_it_builds_the_index_under_writes_and_
     for _ in 0..10 {
         key_build::step(&fixture.store.state, &fixture.store.queues);
         for _ in 0..20 {
-            let StoreOp::Lane(op) = script.any_op() else { continue };
-            _ = script.model.run(StoreOp::Lane(op.clone()));
+            let StoreOp::Row(op) = script.any_op() else { continue };
+            _ = script.model.run(StoreOp::Row(op.clone()));
             _ = fixture.run(op);
         }
         let all = filter(&[1, 2], "key");

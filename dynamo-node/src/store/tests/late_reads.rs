@@ -62,7 +62,7 @@ fn submit_batch(fixture: &mut Fixture, script: &mut Script) -> BTreeMap<Ticket, 
 /// An operation's partition, and its row if it uses only one.
 fn place(op: &StoreOp) -> (PartitionId, Option<&Row>) {
     match op {
-        StoreOp::Lane(op) => (op.partition, Some(&op.row)),
+        StoreOp::Row(op) => (op.partition, Some(&op.row)),
         StoreOp::Query(StoreQuery::Held { row, partition }) => (*partition, Some(row)),
         StoreOp::DeleteQuarantined { row } => (arc_of(row).0, None),
         StoreOp::Sweep(Sweep { partition, .. })
@@ -182,12 +182,12 @@ fn a_write_passes_a_stalled_one_unless_a_barrier_or_an_epoch_is_between() {
     assert!(fixture.store.state.slow_disk.set(disk).is_ok());
 
     let (partition, arc) = arc_of(&first[0]);
-    let fences = [StoreOp::Barrier { partition, first: arc.first }, StoreOp::Lane(merge(&second[1], 1))];
+    let fences = [StoreOp::Barrier { partition, first: arc.first }, StoreOp::Row(merge(&second[1], 1))];
     let mut waiting = Vec::new();
     for ((rows, fence), epoch) in [first, second].iter().zip(fences).zip(0..) {
-        waiting.push(fixture.submit(StoreOp::Lane(merge(&rows[0], 0))));
+        waiting.push(fixture.submit(StoreOp::Row(merge(&rows[0], 0))));
         fixture.run_durably(merge(&rows[1], 0));
-        waiting.extend([fence, StoreOp::Lane(merge(&rows[2], epoch))].map(|op| fixture.submit(op)));
+        waiting.extend([fence, StoreOp::Row(merge(&rows[2], epoch))].map(|op| fixture.submit(op)));
     }
     fixture.run_durably(merge(&other[0], 0));
     assert!(fixture.applied.is_empty() && fixture.synced.is_empty(), "{:?}", fixture.applied);
@@ -237,13 +237,13 @@ fn stalled_reads_overlap_and_hold_up_only_what_depends_on_them() {
     });
     slow_down(&fixture, SlowDisk { is_cold: Box::new(|row| row.token().eighth() < 4), wait });
     let scan = fixture.submit(StoreOp::Query(StoreQuery::Hashes { arc, after: None, limit: 100 }));
-    let writes: Vec<_> = cold.iter().map(|row| fixture.submit(StoreOp::Lane(merge(row)))).collect();
+    let writes: Vec<_> = cold.iter().map(|row| fixture.submit(StoreOp::Row(merge(row)))).collect();
     await_condition("all reads are in flight", || started.load(Relaxed) == 1 + cold.len() as u64);
     for row in &warm {
         fixture.run_durably(merge(row));
         assert!(matches!(fixture.ask(held(row)), Ok(Found::Held { record: Some(_), .. })));
     }
-    fixture.submit(StoreOp::Lane(op(&warm[0], OpKind::Drop)));
+    fixture.submit(StoreOp::Row(op(&warm[0], OpKind::Drop)));
     fixture.submit(StoreOp::Sweep(Sweep { partition, arc, after: None, rows_max: 100 }));
     fixture.run_durably(merge(warm.iter().find(|row| arc_of(row).0 != partition).unwrap()));
     assert!(fixture.applied.is_empty(), "{:?}", fixture.applied);

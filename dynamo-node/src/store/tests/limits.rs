@@ -5,7 +5,7 @@ use std::sync::Arc;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::store::change::leaf_of;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Purged, Quarantine, Raise, StoreFailure, StoreOp, StoreQuery,
+    Found, HintBody, OpKind, Purged, Quarantine, Raise, RowOp, StoreFailure, StoreOp, StoreQuery,
 };
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
@@ -48,17 +48,17 @@ fn record_of(values: u128) -> Arc<Record> {
     Arc::new(record)
 }
 
-pub(super) fn op(kind: OpKind) -> LaneOp {
+pub(super) fn op(kind: OpKind) -> RowOp {
     let (partition, arc) = arc_of(&row("cart"));
-    LaneOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind }
+    RowOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind }
 }
 
-fn coordinate(request: u128, as_owner: bool) -> LaneOp {
+fn coordinate(request: u128, as_owner: bool) -> RowOp {
     let write = Box::new(write(request));
     op(OpKind::Coordinate { write, fresh: Actor(3), as_owner, absent: vec![ABSENT], bounds: Bounds::NONE })
 }
 
-fn keep(body: HintBody) -> LaneOp {
+fn keep(body: HintBody) -> RowOp {
     op(OpKind::StoreHint { owner: ABSENT, body, purge_epoch: 0 })
 }
 
@@ -105,7 +105,7 @@ fn a_full_disk_rejects_writes_but_allows_reads_and_handoff() {
 }
 
 /// A write that replaces everything in a record.
-fn replacing(record: &Record, request: u128, content: Content) -> LaneOp {
+fn replacing(record: &Record, request: u128, content: Content) -> RowOp {
     let write = Box::new(Write { past: record.past(), content, ..write(request) });
     let (absent, fresh) = (vec![ABSENT], Actor(request.try_into().unwrap()));
     op(OpKind::Coordinate { write, fresh, as_owner: true, absent, bounds: Bounds::NONE })

@@ -44,7 +44,7 @@ use dynamo_core::durable::Durable;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{
-    Found, LaneOp, Outcome, StoreFailure, StoreOp, StoreQuery, StoreView, Sweep, Swept, Ticket, WriteResult,
+    Found, Outcome, RowOp, StoreFailure, StoreOp, StoreQuery, StoreView, Sweep, Swept, Ticket, WriteResult,
 };
 use shared::id::{BucketId, ClusterId, NodeId};
 use shared::key::Key;
@@ -246,17 +246,17 @@ impl Fixture {
     }
 
     /// Runs an operation and waits until it is applied.
-    fn run(&mut self, op: LaneOp) -> (Ticket, Result<WriteResult, StoreFailure>) {
-        let ticket = self.submit(StoreOp::Lane(op));
+    fn run(&mut self, op: RowOp) -> (Ticket, Result<WriteResult, StoreFailure>) {
+        let ticket = self.submit(StoreOp::Row(op));
         let write_result = self.outcome(ticket).map(|outcome| match outcome {
-            Outcome::Lane(write_result) => write_result,
+            Outcome::Row(write_result) => write_result,
             other => panic!("{other:?} is no effect"),
         });
         (ticket, write_result)
     }
 
     /// Runs an operation and waits for its requested durability.
-    fn run_durably(&mut self, op: LaneOp) -> WriteResult {
+    fn run_durably(&mut self, op: RowOp) -> WriteResult {
         let wanted = op.durability;
         let (ticket, write_result) = self.run(op);
         assert!(self.synced(ticket) >= wanted);

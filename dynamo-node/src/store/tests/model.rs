@@ -47,7 +47,7 @@ impl Model {
     pub(super) fn run(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
         let Self { store, minters, .. } = self;
         let (token, done) = match op {
-            StoreOp::Lane(op) => (op.row.token(), run(op, store, minters).map(with_outcome(Outcome::Lane))),
+            StoreOp::Row(op) => (op.row.token(), run(op, store, minters).map(with_outcome(Outcome::Row))),
             StoreOp::Sweep(step) => {
                 (step.arc.first, sweep(&step, store, minters).map(with_outcome(Outcome::Swept)))
             }

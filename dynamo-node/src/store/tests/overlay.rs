@@ -3,7 +3,7 @@
 use dynamo_core::record::row::Row;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, StoreOp, StoreQuery, StoreView, quarantine, raise, run, sweep,
+    Found, HintBody, OpKind, RowOp, StoreOp, StoreQuery, StoreView, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
 use shared::token::Token;
@@ -18,7 +18,7 @@ fn apply_only(fixture: &Fixture, op: StoreOp, minters: &mut Minters, generation:
     let state = &fixture.store.state;
     let view = ShardView::new(state);
     let (token, changes) = match op {
-        StoreOp::Lane(op) => (op.row.token(), run(op, &view, minters).map(|(_, changes)| changes)),
+        StoreOp::Row(op) => (op.row.token(), run(op, &view, minters).map(|(_, changes)| changes)),
         StoreOp::Sweep(step) => (step.arc.first, sweep(&step, &view, minters).map(|(_, changes)| changes)),
         StoreOp::Raise(step) => (step.arc.first, raise(&step, &view).map(|(_, changes)| changes)),
         StoreOp::Quarantine(step) => {
@@ -98,13 +98,7 @@ fn cache_lookups_agree_with_shard_reads() {
     let row = script.row();
     let (partition, arc) = arc_of(&row);
     let mut glance_after = |kind| {
-        fixture.run_durably(LaneOp {
-            row: row.clone(),
-            partition,
-            arc,
-            durability: Durability::Synced,
-            kind,
-        });
+        fixture.run_durably(RowOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind });
         let query = StoreQuery::Held { row: row.clone(), partition };
         let record = |found| match found {
             Found::Held { record, .. } => record,

@@ -24,7 +24,7 @@ const OWNER: NodeId = NodeId(7);
 fn store_marked(fixture: &mut Fixture, rows: &[Row]) {
     for row in rows {
         let mark = OpKind::StoreHint { owner: OWNER, body: HintBody::Mark, purge_epoch: 0 };
-        fixture.submit(StoreOp::Lane(op(row, mark)));
+        fixture.submit(StoreOp::Row(op(row, mark)));
     }
     fill(fixture, rows);
     fixture.flush();
@@ -88,7 +88,7 @@ fn shards_read_no_file_to_raise_an_epoch_or_to_sweep() {
     let row = rows.iter().max().unwrap();
     let (partition, arc) = arc_of(row);
     let ops = [
-        StoreOp::Lane(op(row, OpKind::Merge { record: Script::new(1).foreign(row), purge_epoch: 1 })),
+        StoreOp::Row(op(row, OpKind::Merge { record: Script::new(1).foreign(row), purge_epoch: 1 })),
         StoreOp::Raise(Raise { partition, arc, to: 2, is_owner: true }),
         StoreOp::Sweep(Sweep { partition, arc, after: None, rows_max: 100 }),
     ];

@@ -21,7 +21,7 @@ fn an_idle_store_reclaims_a_tenth_of_its_bytes_under_few_tombstones() {
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let (state, large) = (Arc::clone(&fixture.store.state), keys(0, LARGE));
     let mut merge = |row: &Row| op(row, OpKind::Merge { record: script.foreign(row), purge_epoch: 0 });
-    keys(LARGE, 2 * LARGE).iter().for_each(|row| _ = fixture.submit(StoreOp::Lane(merge(row))));
+    keys(LARGE, 2 * LARGE).iter().for_each(|row| _ = fixture.submit(StoreOp::Row(merge(row))));
     fill(&mut fixture, &large);
     assert!(state.engine.seal_memtables().unwrap());
     await_condition("a flush", || state.engine.flush_progress().0 == 0);

@@ -7,7 +7,7 @@ use dynamo_core::record::update::Environment;
 use dynamo_core::record::{Bounds, Content, Garbage, Record, UpdateBatch, Write};
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::{HintBody, LaneOp, OpKind, Purged, Quarantine, Raise, StoreOp, StoreView, Sweep};
+use dynamo_core::store::{HintBody, OpKind, Purged, Quarantine, Raise, RowOp, StoreOp, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
@@ -72,8 +72,8 @@ impl Script {
                 let leaf = leaf_of(row.token());
                 StoreOp::RepairLeaf { partition: partitions().of(row.token()), leaf }
             }
-            13..25 => StoreOp::Lane(self.update()),
-            _ => StoreOp::Lane(self.op()),
+            13..25 => StoreOp::Row(self.update()),
+            _ => StoreOp::Row(self.op()),
         }
     }
 
@@ -105,7 +105,7 @@ impl Script {
         quarantined.unwrap_or_else(|| self.row())
     }
 
-    pub(super) fn op(&mut self) -> LaneOp {
+    pub(super) fn op(&mut self) -> RowOp {
         let row = self.row();
         let (partition, arc) = arc_of(&row);
         let purge_epoch = self.stamp(partition);
@@ -125,7 +125,7 @@ impl Script {
             _ => self.forget(&row),
         };
         let durability = if self.one_in(3) { Durability::Synced } else { Durability::Buffered };
-        LaneOp { row, partition, arc, durability, kind }
+        RowOp { row, partition, arc, durability, kind }
     }
 
     /// The purge epoch of a peer's read, which usually equals the local one.
@@ -155,7 +155,7 @@ impl Script {
     }
 
     /// A convergent update, on a key of any type.
-    fn update(&mut self) -> LaneOp {
+    fn update(&mut self) -> RowOp {
         let (row, name) = (self.row(), Value::from((self.draw() % 4).to_string()));
         let (partition, arc) = arc_of(&row);
         let mut operations = vec![match self.draw() % 4 {
@@ -179,7 +179,7 @@ impl Script {
         (batch.updates, batch.read) = (vec![Update::new(row.bucket(), row.key().clone(), operations)], read);
         let (as_owner, absent) = (!self.one_in(4), vec![self.owner()]);
         let kind = OpKind::Update { batch, fresh: Actor(self.draw()), as_owner, absent };
-        LaneOp { row, partition, arc, durability: Durability::Buffered, kind }
+        RowOp { row, partition, arc, durability: Durability::Buffered, kind }
     }
 
     /// A write, either blind or with the current context.

@@ -9,7 +9,7 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Outcome, PurgeEpoch, Quarantine, QuarantineProgress, Raise, Raised,
+    Found, HintBody, OpKind, Outcome, PurgeEpoch, Quarantine, QuarantineProgress, Raise, Raised, RowOp,
     StoreFailure, StoreOp, StoreQuery,
 };
 use dynamo_core::time::Timestamp;
@@ -54,12 +54,12 @@ fn record(request: u128) -> Arc<Record> {
     Arc::new(record)
 }
 
-fn op(row: &Row, kind: OpKind) -> LaneOp {
+fn op(row: &Row, kind: OpKind) -> RowOp {
     let (partition, arc) = arc_of(row);
-    LaneOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
+    RowOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
 }
 
-fn merge(row: &Row, request: u128, purge_epoch: u64) -> LaneOp {
+fn merge(row: &Row, request: u128, purge_epoch: u64) -> RowOp {
     op(row, OpKind::Merge { record: record(request), purge_epoch })
 }
 

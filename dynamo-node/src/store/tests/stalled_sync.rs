@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_core::store::{LaneOp, OpKind, StoreOp, Ticket};
+use dynamo_core::store::{OpKind, RowOp, StoreOp, Ticket};
 use shared::level::Durability;
 
 use super::failed_sync::run_on_simulated_disk;
@@ -13,7 +13,7 @@ use super::{Fixture, await_condition, fresh_dir, open, unlimited};
 fn submit(fixture: &mut Fixture, script: &mut Script, count: usize) -> Vec<Ticket> {
     let ops =
         std::iter::repeat_with(|| script.op()).filter(|op| matches!(op.kind, OpKind::Coordinate { .. }));
-    let ops = ops.map(|op| StoreOp::Lane(LaneOp { durability: Durability::Synced, ..op }));
+    let ops = ops.map(|op| StoreOp::Row(RowOp { durability: Durability::Synced, ..op }));
     let tickets: Vec<Ticket> = (fixture.tickets + 1..).map(Ticket).take(count).collect();
     fixture.tickets += count as u64;
     fixture.store.submit(tickets.iter().copied().zip(ops));

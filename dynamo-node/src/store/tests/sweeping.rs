@@ -11,7 +11,7 @@ use dynamo_core::record::row::Row;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_of, leaf_share};
-use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, StoreOp, StoreQuery, StoreView, Sweep};
+use dynamo_core::store::{Found, HintBody, OpKind, RowOp, StoreOp, StoreQuery, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
@@ -87,9 +87,9 @@ fn record(requests: u128) -> Arc<Record> {
     Arc::new(record)
 }
 
-pub(super) fn op(row: &Row, kind: OpKind) -> LaneOp {
+pub(super) fn op(row: &Row, kind: OpKind) -> RowOp {
     let (partition, arc) = arc_of(row);
-    LaneOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
+    RowOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
 }
 
 fn merge(fixture: &mut Fixture, row: &Row, requests: u128) {
@@ -292,7 +292,7 @@ pub(super) fn fill(fixture: &mut Fixture, rows: &[Row]) {
         let mut minter = Minter::new(Actor(number as u64));
         record.mint(write(number as u128, value), &mut minter, Actor(0), &Bounds::NONE).unwrap();
         let merge = OpKind::Merge { record: Arc::new(record), purge_epoch: 0 };
-        tickets.push(fixture.submit(StoreOp::Lane(op(row, merge))));
+        tickets.push(fixture.submit(StoreOp::Row(op(row, merge))));
     }
     for ticket in tickets {
         fixture.outcome(ticket).unwrap();
@@ -381,7 +381,7 @@ fn space_of_dropped_rows_is_reclaimed_on_an_idle_store() {
     let mut expected = fixture.rows();
     expected.objects.retain(|row, _| partition_of(row) != SWEPT);
     let tickets: Vec<_> =
-        dropped.iter().map(|row| fixture.submit(StoreOp::Lane(op(row, OpKind::Drop)))).collect();
+        dropped.iter().map(|row| fixture.submit(StoreOp::Row(op(row, OpKind::Drop)))).collect();
     for ticket in tickets {
         fixture.outcome(ticket).unwrap();
         fixture.synced(ticket);
@@ -401,7 +401,7 @@ fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
     for live in rows.chunks(100) {
         fill(&mut fixture, live);
         for row in std::mem::replace(&mut expired, live) {
-            fixture.submit(StoreOp::Lane(op(row, OpKind::Drop)));
+            fixture.submit(StoreOp::Row(op(row, OpKind::Drop)));
         }
     }
     // Of 47 MiB written, less than one is live.

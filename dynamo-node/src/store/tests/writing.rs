@@ -7,7 +7,7 @@ use dynamo_core::durable::PersistentState;
 use dynamo_core::durable::Recovery;
 use dynamo_core::metadata::{ClusterMetadata, ClusterState, InitialState};
 use dynamo_core::ring::Ring;
-use dynamo_core::store::{LaneOp, OpKind, StoreFailure, StoreOp, StoreQuery, Ticket};
+use dynamo_core::store::{OpKind, RowOp, StoreFailure, StoreOp, StoreQuery, Ticket};
 use dynamo_core::version::context::Secret;
 use shared::id::Boot;
 use shared::level::Durability;
@@ -19,10 +19,10 @@ use super::{CLUSTER, Fixture, WAIT_MAX, arc_of, await_condition, fresh_dir, open
 use crate::store::{Completion, StoreConfig};
 
 /// The next operation that is not refused.
-fn accepted(script: &mut Script) -> LaneOp {
+fn accepted(script: &mut Script) -> RowOp {
     loop {
         let op = script.op();
-        if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
+        if script.model.run(StoreOp::Row(op.clone())).is_ok() {
             return op;
         }
     }
@@ -38,7 +38,7 @@ fn operations_are_applied_then_synced_in_shard_order() {
     for _ in 0..600 {
         let op = accepted(&mut script);
         let (shard, durability) = (fixture.store.state.shard_of(op.row.token()), op.durability);
-        let ticket = fixture.submit(StoreOp::Lane(op));
+        let ticket = fixture.submit(StoreOp::Row(op));
         submitted.entry(shard).or_default().push(ticket);
         wanted.insert(ticket, durability);
     }
@@ -134,7 +134,7 @@ fn a_poisoned_store_reports_once_and_fails_every_operation() {
     let partition = PartitionId(0);
     let kind = OpKind::Merge { record: Arc::default(), purge_epoch: 0 };
     let arc = arc_of(&row("cart")).1;
-    let op = LaneOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind };
+    let op = RowOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind };
     assert_eq!(fixture.run(op).1, Err(broken.clone()));
     assert_eq!(fixture.ask(StoreQuery::Held { row: row("cart"), partition }), Err(broken.clone()));
     let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));

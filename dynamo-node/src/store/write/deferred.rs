@@ -17,7 +17,7 @@
 
 use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
-use dynamo_core::store::{HintBody, LaneOp, OpKind, StoreQuery, TokenRange};
+use dynamo_core::store::{HintBody, OpKind, RowOp, StoreQuery, TokenRange};
 use foldhash::HashSet;
 use shared::token::{PartitionId, Token};
 
@@ -172,7 +172,7 @@ impl Held {
 }
 
 /// Whether a write carries a later purge epoch than its partition has now.
-fn may_raise_epoch(state: &StoreState, op: &LaneOp) -> bool {
+fn may_raise_epoch(state: &StoreState, op: &RowOp) -> bool {
     let carried = match &op.kind {
         OpKind::Merge { purge_epoch, .. }
         | OpKind::MergeEncoded { purge_epoch, .. }

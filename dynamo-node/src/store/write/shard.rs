@@ -11,7 +11,7 @@ use dynamo_core::record::Losses;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::repair_leaf;
 use dynamo_core::store::{
-    Change, Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreView, Ticket, WriteResult, answer,
+    Change, Found, HintBody, OpKind, Outcome, RowOp, StoreFailure, StoreView, Ticket, WriteResult, answer,
     needs_free_space, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
@@ -122,7 +122,7 @@ impl StoreShard {
                     let is_reported = !reports_losses_only
                         || write_result.losses != Losses::default()
                         || write_result.outranked_by.is_some();
-                    Ok((is_reported.then_some(Outcome::Lane(write_result)), changes))
+                    Ok((is_reported.then_some(Outcome::Row(write_result)), changes))
                 });
             }
             Task::Sweep(ticket, step) => self.change(ticket, synced, |view, minters| {
@@ -287,7 +287,7 @@ fn ends_sweep(outcome: &Outcome) -> bool {
 
 /// The operation to run, or the result of skipping it.
 enum Admitted {
-    Op(LaneOp),
+    Op(RowOp),
     Skipped(WriteResult),
 }
 
@@ -295,7 +295,7 @@ enum Admitted {
 /// them. Operations that free space are refused only if they cannot be written at all.
 ///
 /// The low-water mark is checked later, once the changes are known.
-fn admit(mut op: LaneOp, view: &ShardView<'_>) -> Result<Admitted, StoreFailure> {
+fn admit(mut op: RowOp, view: &ShardView<'_>) -> Result<Admitted, StoreFailure> {
     let state = view.state;
     if let Some(reason) = state.disk_refusal().filter(|_| !state.has_space()) {
         return Err(StoreFailure::Full(reason));

@@ -4,11 +4,11 @@ use std::sync::mpsc::Sender;
 
 use dynamo_core::durable::PersistentState;
 use dynamo_core::record::row::Row;
-use dynamo_core::store::{LaneOp, Quarantine, Raise, StoreQuery, Sweep, Ticket};
+use dynamo_core::store::{Quarantine, Raise, RowOp, StoreQuery, Sweep, Ticket};
 use shared::token::PartitionId;
 
 pub(crate) enum Task {
-    Run(Ticket, LaneOp),
+    Run(Ticket, RowOp),
     Sweep(Ticket, Sweep),
     Raise(Ticket, Raise),
     Quarantine(Ticket, Quarantine),

@@ -416,7 +416,7 @@ impl Exchange {
         }
         for (row, record) in taken {
             let pending = Pending::Exchange(ExchangeStep::Merge { exchange, row: row.clone() });
-            cx.lane(view.synced(row, OpKind::Merge { record, purge_epoch }), pending);
+            cx.update_row(view.synced(row, OpKind::Merge { record, purge_epoch }), pending);
         }
         Vec::new()
     }

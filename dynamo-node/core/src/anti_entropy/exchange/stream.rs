@@ -120,7 +120,7 @@ impl Exchange {
             self.progress.records += 1;
             self.received(encoded.bytes().len() as u64);
             let pending = Pending::Exchange(ExchangeStep::Merge { exchange: self.id, row: row.clone() });
-            cx.lane(view.synced(row, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
+            cx.update_row(view.synced(row, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
         }
         Vec::new()
     }

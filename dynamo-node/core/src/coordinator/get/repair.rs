@@ -99,7 +99,7 @@ impl Get {
                 bucket.unwrap_or_else(|| self.row.bucket().to_string()),
             )));
         }
-        cx.lane(view.synced(self.row.clone(), OpKind::DropCorrupt), Pending::Ignored);
+        cx.update_row(view.synced(self.row.clone(), OpKind::DropCorrupt), Pending::Ignored);
     }
 
     /// Sends the merged record to the owners whose responses were stale (Dynamo §5).
@@ -140,7 +140,7 @@ impl Get {
                 } else {
                     OpKind::Merge { record, purge_epoch }
                 };
-                cx.lane(view.synced(self.row.clone(), kind), Pending::Ignored);
+                cx.update_row(view.synced(self.row.clone(), kind), Pending::Ignored);
             } else {
                 let (row, record) = (self.row.clone(), Arc::clone(&merged));
                 let durability = Durability::Synced;
@@ -159,11 +159,11 @@ impl Get {
             && self.has_all_votes(view, &merged)
         {
             let repair = OpKind::Repair { record: Arc::clone(&merged), purge_epoch };
-            cx.lane(view.synced(self.row.clone(), repair), Pending::Ignored);
+            cx.update_row(view.synced(self.row.clone(), repair), Pending::Ignored);
         }
         if self.is_for_repair && self.has_all_hinted_writes(view) {
             let refill = OpKind::RepairHints { record: merged, purge_epoch };
-            cx.lane(view.synced(self.row.clone(), refill), Pending::Ignored);
+            cx.update_row(view.synced(self.row.clone(), refill), Pending::Ignored);
         }
     }
 }

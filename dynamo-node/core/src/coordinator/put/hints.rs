@@ -24,7 +24,7 @@ impl Put {
         for owner in missing {
             let body = if self.as_owner { HintBody::Mark } else { HintBody::Full(Arc::clone(record)) };
             let kind = OpKind::StoreHint { owner, body, purge_epoch };
-            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
+            cx.update_row(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
             cx.note_hints(1);
             self.log.hinted(cx.now, owner);
             self.spread.cover(owner);

@@ -229,7 +229,10 @@ impl Put {
     }
 
     fn submit(&self, cx: &mut Context<'_>, view: View<'_>, op: OpId, kind: OpKind) {
-        cx.lane(view.lane(self.row.clone(), self.settings.durability, kind), Pending::Coordinator(op));
+        cx.update_row(
+            view.row_op(self.row.clone(), self.settings.durability, kind),
+            Pending::Coordinator(op),
+        );
     }
 
     /// Returns a fresh actor, whether this node is an owner, and the owners that are skipped, or absent without a
@@ -255,7 +258,7 @@ impl Put {
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         match event {
-            Event::Applied(Outcome::Lane(write_result)) => self.applied(cx, view, op, write_result),
+            Event::Applied(Outcome::Row(write_result)) => self.applied(cx, view, op, write_result),
             Event::Applied(Outcome::Query(Found::Held { record, purge_epoch, .. })) => {
                 self.on_reread(cx, op, record, purge_epoch);
             }

@@ -151,7 +151,7 @@ impl Converge {
             }
             Phase::Write(mut put) => {
                 match &mut event {
-                    Event::Applied(Outcome::Lane(WriteResult { updated, record, .. })) => {
+                    Event::Applied(Outcome::Row(WriteResult { updated, record, .. })) => {
                         self.applied(std::mem::take(updated));
                         if record.is_none() {
                             // The key does not exist, and the updates have not created it.

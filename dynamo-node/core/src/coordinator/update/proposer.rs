@@ -428,7 +428,7 @@ impl Proposer {
             poll.with(|status| matches!(status, Status::Asked(_))).filter(|&node| !view.members.is_up(node));
         for owner in poll.with(|status| status == Status::Failed).chain(unresponsive) {
             let kind = OpKind::StoreHint { owner, body: HintBody::Mark, purge_epoch: self.purge_epoch };
-            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
+            cx.update_row(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
             cx.note_hints(1);
         }
     }
