@@ -3,11 +3,11 @@
 use dynamo_core::interface::message::Envelope;
 use shared::wire::Protocol;
 
+pub use crate::cli::install::fuzz as install;
 pub use crate::gateway::fuzz as redis;
-pub use crate::install::fuzz as install;
 pub use crate::store::fuzz as store;
 
 /// The envelopes of a bundle of peer messages, up to the first error.
 pub fn envelopes(protocol: Protocol, payload: &[u8]) -> Vec<Envelope> {
-    crate::bundle::read(protocol, payload).flatten().collect()
+    crate::server::frame::read(protocol, payload).flatten().collect()
 }

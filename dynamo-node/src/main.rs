@@ -4,9 +4,9 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use dynamo_handouts::environment;
-use dynamo_node::cli::{Cli, Command};
-use dynamo_node::fatal::Exit;
-use dynamo_node::{commands, dev, install, stderr};
+use dynamo_node::cli::{Cli, Command, commands, dev, install};
+use dynamo_node::daemon::fatal::Exit;
+use dynamo_node::diagnostics::stderr;
 use mimalloc::MiMalloc;
 
 /// A put makes around a hundred allocations on four threads, and often frees them on a different thread.

@@ -40,7 +40,7 @@ use shared::wire::audit::{AuditEvent, AuditKind, AuditLine};
 use shared::wire::control::Command;
 use tokio::sync::oneshot;
 
-use crate::failing::Failing;
+use crate::diagnostics::failed_tasks::Failing;
 pub(crate) use events::{command_text, result_text};
 use files::Files;
 use log::Log;

@@ -10,7 +10,7 @@ use shared::id::Name;
 use super::coalesce::Coalescer;
 use super::log::Log;
 use super::{AuditError, Backlog, Event, Refusal};
-use crate::failing::Failing;
+use crate::diagnostics::failed_tasks::Failing;
 
 /// The maximum number of jobs per sync.
 const BATCH_MAX: usize = 256;

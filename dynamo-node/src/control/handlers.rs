@@ -15,10 +15,10 @@ use tokio::task::spawn_blocking;
 use super::{PendingCommand, Turn};
 use crate::audit::{Auditor, Caller};
 use crate::context::ServerContext;
-use crate::inbox::{NodeEvent, ReportTo};
+use crate::context::inbox::{NodeEvent, ReportTo};
+use crate::diagnostics::warnings;
 use crate::observe::archiver::Archiver;
 use crate::observe::process;
-use crate::warnings;
 
 /// How long a start-up check waits for those before it.
 const START_CHECK_WAIT: Duration = Duration::from_secs(5);

@@ -25,7 +25,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::audit::{Caller, PendingEntry, command_text};
 use crate::context::ServerContext;
-use crate::inbox::{AuditedCommand, NodeRequest, ReplyTo, ReportTo, send_response};
+use crate::context::inbox::{AuditedCommand, NodeRequest, ReplyTo, ReportTo, send_response};
 use crate::observe::archiver::Archiver;
 use crate::store::Store;
 pub(crate) use handlers::send_report;

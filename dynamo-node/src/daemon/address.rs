@@ -11,11 +11,11 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{StartError, start_failure};
 use crate::config::{Advertise, Config};
-use crate::failing::Failing;
-use crate::fatal::FatalError;
-use crate::inbox::NodeEvent;
-use crate::seeds::is_local;
-use crate::warnings::HAS_FINDING;
+use crate::context::inbox::NodeEvent;
+use crate::daemon::fatal::FatalError;
+use crate::diagnostics::failed_tasks::Failing;
+use crate::diagnostics::warnings::HAS_FINDING;
+use crate::peers::seeds::is_local;
 
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(3);

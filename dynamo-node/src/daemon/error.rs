@@ -7,7 +7,7 @@ use dynamo_transport::{CredentialsError, Identity, LinkError};
 use shared::id::Name;
 
 use crate::config::Advertise;
-use crate::fatal::{Exit, FatalError};
+use crate::daemon::fatal::{Exit, FatalError};
 use crate::store::{OpenError, files};
 
 /// A startup failure. Any resources already opened are released.

@@ -1,10 +1,30 @@
 //! Starts, reloads and stops a node.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `preflight`, `clone_check`, `replay_memory` | checks before the node starts |
+//! | `host` | the host's disks and limits, and its description |
+//! | `address`, `peer_list` | this node's address, and those of its peers |
+//! | `reload`, `certificate` | live configuration and certificates |
+//! | [`signals`], [`pid_file`], `systemd` | process supervision and graceful shutdown |
+//! | `logging` | the log's level and format |
+//! | `error`, `start_failure`, [`fatal`] | failures and exit statuses |
 
 mod address;
+mod certificate;
+mod clone_check;
 mod error;
+pub mod fatal;
+pub(crate) mod host;
+pub(crate) mod logging;
 pub(crate) mod peer_list;
+pub mod pid_file;
+pub(crate) mod preflight;
+mod reload;
 mod replay_memory;
+pub mod signals;
 pub(crate) mod start_failure;
+pub(crate) mod systemd;
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -27,26 +47,27 @@ use tokio::task::JoinHandle;
 
 pub(crate) use self::address::{advertised, fallback};
 use self::address::{await_advertised, follow};
+use self::certificate::files::CertificateFiles;
+use self::certificate::{expiry, renewal};
 pub use self::error::{Fault, StartError};
+use self::host::describe::describe;
+use self::reload::LiveConfig;
 use crate::audit::Audit;
-use crate::certificate::files::CertificateFiles;
-use crate::certificate::{expiry, renewal};
 use crate::clocks::Clocks;
 use crate::config::{Config, Tls};
 use crate::context::ServerContext;
+use crate::context::inbox::{self, Dispatcher, NodeEvent};
 use crate::control::ReloadRequest;
 use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
-use crate::inbox::{self, Dispatcher, NodeEvent};
 use crate::observe::archiver::Archiver;
 use crate::observe::http::MetricsServer;
+use crate::observe::incidents::Monitor;
 use crate::observe::telemetry::{Archive, Recorder};
-use crate::observe::vitals::Monitor;
 use crate::observe::{process, usage};
 use crate::peers::Peers;
-use crate::reload::LiveConfig;
 use crate::runtime::{Runtime, StopReason, Worker};
+use crate::server;
 use crate::store::{Opened, Store};
-use crate::{clone_check, machine, server};
 
 /// How long in-flight responses get to be sent before connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
@@ -323,8 +344,7 @@ fn build_runtime(
     let peers = Peers::new(own, endpoint.clone(), Arc::clone(server), &config.seeds);
     let archiver = Archiver::start(Archive::new(me.node, durable.boot), Arc::clone(&server.clients));
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
-    let monitor =
-        Monitor::new(machine::describe(config, endpoint.identity()), durable.recovery, durable.boot);
+    let monitor = Monitor::new(describe(config, endpoint.identity()), durable.recovery, durable.boot);
     let (shards, now, mut seeds) = (server.dispatcher.shards, clocks.now(), Entropy::new(seed));
     let departure_ms = config.drain_ms.max(DEPARTURE_MIN_MS);
     let core = dynamo_core::config::Config { shards, departure_ms, ..config.core.clone() };
@@ -368,7 +388,7 @@ mod tests {
     use shared::id::ClusterId;
 
     use super::*;
-    use crate::fatal::FatalError;
+    use crate::daemon::fatal::FatalError;
     use crate::store::Completion;
 
     fn config(home: &std::path::Path) -> Config {

@@ -20,8 +20,8 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{blocking, credentials, peer_list};
 use crate::config::{Config, Seed};
-use crate::fatal::FatalError;
-use crate::warnings;
+use crate::daemon::fatal::FatalError;
+use crate::diagnostics::warnings;
 
 /// The longest that a report delays an exit or a start, unless a peer responds.
 const TIMEOUT: Duration = Duration::from_secs(2);

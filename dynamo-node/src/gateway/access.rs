@@ -17,8 +17,8 @@ use shared::wire::clients::Credential;
 
 use super::backend::{Backend, now_ms};
 use crate::audit;
-use crate::clients::{Meter, RequestKind};
-use crate::pauses::Epoch;
+use crate::context::pauses::Epoch;
+use crate::observe::clients::{Meter, RequestKind};
 
 /// The client on a gateway connection.
 #[derive(Debug, Clone)]

@@ -13,7 +13,7 @@ use shared::wire::status::Liveness;
 use tokio::sync::Mutex;
 
 use crate::context::ServerContext;
-use crate::lifecycle::site_members;
+use crate::observe::lifecycle::site_members;
 
 /// Below the second after which clients commonly give up on a Sentinel.
 const PEER_TIMEOUT: Duration = Duration::from_millis(400);

@@ -25,10 +25,10 @@ use tokio::time::{Instant, sleep, timeout};
 use super::access::{Auth, Caller};
 use super::backend::{Backend, METER};
 use super::{GatewayTls, backlog, http, linger, redis};
-use crate::clients::ErrorKey;
-use crate::descriptors::Budget;
-use crate::pauses::Epoch;
-use crate::warnings::HAS_FINDING;
+use crate::context::pauses::Epoch;
+use crate::diagnostics::warnings::HAS_FINDING;
+use crate::observe::clients::ErrorKey;
+use crate::observe::descriptors::Budget;
 
 const AUTH_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -39,7 +39,7 @@ use self::listener::{Listener, Protocol};
 pub use self::redis::fuzz;
 pub(crate) use self::tls::GatewayTls;
 use crate::context::ServerContext;
-use crate::lifecycle::Lifecycle;
+use crate::observe::lifecycle::Lifecycle;
 
 /// How long connections get to finish when the node stops: a little more than the request timeout.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);

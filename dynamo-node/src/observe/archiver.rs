@@ -12,8 +12,8 @@ use super::telemetry::Archive;
 use super::telemetry::conditional::{self, Conditional};
 use super::telemetry::partitions::Window;
 use super::{metrics, process};
-use crate::clients::Clients;
-use crate::prometheus::Page;
+use crate::observe::clients::Clients;
+use crate::observe::prometheus::Page;
 
 type Job = Box<dyn FnOnce(&mut Observations) + Send>;
 

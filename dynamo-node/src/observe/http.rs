@@ -26,7 +26,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle};
 
 use super::archiver::Archiver;
-use crate::lifecycle::Lifecycle;
+use crate::observe::lifecycle::Lifecycle;
 
 /// The timeouts for the request headers and for the whole connection.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -86,7 +86,7 @@ async fn accept(listener: TcpListener, archiver: Archiver, lifecycle: Arc<Lifecy
             Ok((stream, _)) => {
                 connections.retain(|connection| !connection.is_finished());
                 // A new connection evicts the oldest, so idle ones cannot lock others out.
-                if connections.len() >= crate::descriptors::Budget::current().metrics
+                if connections.len() >= crate::observe::descriptors::Budget::current().metrics
                     && let Some(oldest) = connections.pop_front()
                 {
                     oldest.abort();

@@ -8,7 +8,7 @@ use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::usage::{BucketUsage, UsageReport};
 
 use super::{backups, process};
-use crate::prometheus::{Page, seconds};
+use crate::observe::prometheus::{Page, seconds};
 
 /// The fields that the telemetry samples lack.
 pub(super) fn node(page: &mut Page, report: &NodeReport) {

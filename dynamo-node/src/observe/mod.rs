@@ -2,9 +2,13 @@
 //!
 //! | module | purpose |
 //! |---|---|
+//! | `prometheus` | the Prometheus text format |
+//! | `lifecycle` | liveness, readiness and the shutdown signal |
+//! | `descriptors` | the share of the open file limit that sockets may use |
+//! | `clients` | per-client accounting, rate limits and the slow log |
 //! | `process` | memory and file descriptors |
 //! | `backups` | completed backups, as tools report them |
-//! | `vitals` | recent incidents and peer outages |
+//! | `incidents` | recent incidents and peer outages |
 //! | `usage` | keys and bytes per bucket, and quotas |
 //! | [`telemetry`] | per-second samples and their history |
 //! | `metrics` | reports in the Prometheus format |
@@ -15,9 +19,13 @@
 
 pub(crate) mod archiver;
 pub(crate) mod backups;
+pub(crate) mod clients;
+pub(crate) mod descriptors;
 pub(crate) mod http;
+pub(crate) mod incidents;
+pub(crate) mod lifecycle;
 mod metrics;
 pub(crate) mod process;
+mod prometheus;
 pub mod telemetry;
 pub(crate) mod usage;
-pub(crate) mod vitals;

@@ -10,8 +10,8 @@ use shared::wire::Plane;
 use tokio::sync::{Notify, watch};
 
 use crate::context::ServerContext;
-use crate::inbox::NodeEvent;
-use crate::seeds::backoff;
+use crate::context::inbox::NodeEvent;
+use crate::peers::seeds::backoff;
 use crate::server::peer;
 
 /// The maximum backoff between dials. It is shorter than the transport's, so a returning member reconnects

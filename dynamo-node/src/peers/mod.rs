@@ -16,6 +16,7 @@ mod distance;
 mod outbox;
 mod overflow;
 mod quality;
+pub(crate) mod seeds;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -32,9 +33,9 @@ use shared::wire::status::Liveness;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
+use self::seeds::{Connectivity, Seeds};
 use crate::config::Seed;
 use crate::context::ServerContext;
-use crate::seeds::{Connectivity, Seeds};
 use backlog::BacklogMeter;
 use dialer::Dialer;
 use distance::Distance;

@@ -11,7 +11,7 @@ use shared::wire::frame::Traffic;
 use shared::wire::protocol::encode_for;
 
 use super::Peers;
-use crate::bundle::Bundles;
+use crate::server::frame::Bundles;
 
 /// The outgoing messages of one turn.
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::audit::Audit;
-use crate::inbox::{self, Inbox, NodeEvent};
+use crate::context::inbox::{self, Inbox, NodeEvent};
 use crate::server::peer;
 
 const LOWER: NodeId = NodeId(1);

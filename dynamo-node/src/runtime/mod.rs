@@ -36,11 +36,11 @@ use tokio::task::JoinSet;
 use crate::audit::{PendingEntry, result_text};
 use crate::clocks::{Alarm, Clocks};
 use crate::context::ServerContext;
+use crate::context::inbox::{BATCH_MAX, Inbox, Inboxes, NodeEvent, NodeRequest, ReportTo};
 use crate::control::{PendingCommand, Turn, send_report};
-use crate::inbox::{BATCH_MAX, Inbox, Inboxes, NodeEvent, NodeRequest, ReportTo};
 use crate::observe::archiver::Archiver;
+use crate::observe::incidents::Monitor;
 use crate::observe::telemetry::Recorder;
-use crate::observe::vitals::Monitor;
 use crate::peers::Peers;
 use crate::store::Store;
 

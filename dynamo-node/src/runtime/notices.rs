@@ -6,7 +6,7 @@ use dynamo_core::interface::effect::{Departure, Notice, Service};
 use shared::wire::status::Liveness;
 
 use super::Runtime;
-use crate::warnings::HAS_FINDING;
+use crate::diagnostics::warnings::HAS_FINDING;
 
 /// The operation that an undecided change blocks, as `doctor` names it.
 const CHANGE_METADATA: &str = "change the cluster metadata";

@@ -17,7 +17,7 @@ use tokio::sync::RwLock;
 
 use super::Runtime;
 use crate::clocks::Alarm;
-use crate::inbox::{BATCH_MAX, ClientCall, Inbox, NodeEvent, ReplyTo, ShardEvent};
+use crate::context::inbox::{BATCH_MAX, ClientCall, Inbox, NodeEvent, ReplyTo, ShardEvent};
 use crate::observe::telemetry::Recorder;
 use crate::observe::telemetry::recorder::Second;
 use crate::peers::Outbox;

@@ -11,9 +11,9 @@ use shared::key::Value;
 use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
 use tokio::sync::oneshot;
 
-use crate::clients::{Meter, Operation};
 use crate::context::ServerContext;
-use crate::inbox::{ClientCall, ReplyTo, send_response_counted};
+use crate::context::inbox::{ClientCall, ReplyTo, send_response_counted};
+use crate::observe::clients::{Meter, Operation};
 
 /// The limit on value bytes in a response. The client retries the gets that do not fit.
 const VALUE_BYTES_MAX: usize = 8 << 20;

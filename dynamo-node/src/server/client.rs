@@ -15,10 +15,10 @@ use shared::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
 use shared::wire::{Feature, Protocol};
 
 use super::batch;
-use crate::clients::{ErrorKey, Operation};
 use crate::context::ServerContext;
-use crate::inbox::{ClientCall, ReplyTo, send_response};
-use crate::pauses;
+use crate::context::inbox::{ClientCall, ReplyTo, send_response};
+use crate::context::pauses;
+use crate::observe::clients::{ErrorKey, Operation};
 
 /// Passes requests to the shards until the connection closes.
 pub(super) async fn serve(connection: &Connection, server: &ServerContext) {

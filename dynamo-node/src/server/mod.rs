@@ -4,6 +4,7 @@
 
 mod batch;
 mod client;
+pub(crate) mod frame;
 pub(crate) mod peer;
 pub(crate) mod rejections;
 
@@ -17,8 +18,8 @@ use tokio::task::unconstrained;
 use tokio::time::timeout;
 
 use crate::context::ServerContext;
+use crate::context::pauses::Epoch;
 use crate::control;
-use crate::pauses::Epoch;
 
 /// How long a connection refuses requests after a pause, before it closes. Clients retry for longer.
 const REFUSE_FOR: Duration = Duration::from_millis(100);

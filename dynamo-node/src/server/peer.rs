@@ -7,10 +7,10 @@ use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_transport::{Connection, Incoming};
 use shared::id::{Name, NodeId};
 
-use crate::bundle;
 use crate::context::ServerContext;
-use crate::inbox::NodeEvent;
-use crate::warnings::HAS_FINDING;
+use crate::context::inbox::NodeEvent;
+use crate::diagnostics::warnings::HAS_FINDING;
+use crate::server::frame;
 
 /// The initial capacity of a batch, about what one read yields under load.
 const BATCH_CAPACITY: usize = 16;
@@ -48,7 +48,7 @@ pub(crate) async fn read_messages(
         let checked: Result<(), String> = batch.drain(..).try_for_each(|incoming| {
             match incoming {
                 Incoming::Tell(payload) => {
-                    for envelope in bundle::read(connection.protocol(), &payload) {
+                    for envelope in frame::read(connection.protocol(), &payload) {
                         let envelope = envelope.map_err(|error| error.to_string())?;
                         check_addressing(&envelope, caller, server.node)?;
                         check_name(&envelope, &connection.identity().name)?;

@@ -8,7 +8,7 @@ use dynamo_transport::{Endpoint, TurnedAway};
 use tokio::time::Instant;
 
 use crate::audit::{Auditor, Caller, Refusal};
-use crate::warnings::EXTERNAL;
+use crate::diagnostics::warnings::EXTERNAL;
 
 /// The maximum number of log lines per [`WINDOW`].
 const LINES_MAX: u32 = 30;

@@ -9,19 +9,19 @@
 //! | [`full_disk`] | a node runs out of disk space |
 //! | [`ring`] | nodes join and leave under load, with crashes during transfers |
 //! | [`replicas`] | the replication factor changes under load |
-//! | [`zone`] | one of three zones is killed |
+//! | [`zone_loss`] | one of three zones is killed |
 //! | [`zone_cut`] | one of three distant zones is cut off, with clients in all of them |
 //! | [`sites`] | two sites with local quorums are cut apart |
-//! | [`agreement`] | ring changes race, or lack a majority |
-//! | [`departed`] | former members restart with their old data |
+//! | [`consensus`] | ring changes race, or lack a majority |
+//! | [`former_members`] | former members restart with their old data |
 //! | [`deletes`] | keys are deleted while nodes crash, pause, stay down or are restored |
 //! | [`anti_entropy`] | an owner misses writes, and their hints are lost |
 //! | [`corruption`] | records and tables are corrupted on disk |
-//! | [`opening`] | store files are missing or corrupt at startup |
+//! | [`corrupt_at_startup`] | store files are missing or corrupt at startup |
 //! | [`conditional`] | conditional writes race while nodes are killed, paused and added |
 //! | [`types`] | counters, sets and maps change during partitions, crashes and pauses |
 //! | [`conflicts`] | blind writes and partitions create siblings |
-//! | [`refusals`] | an administrator requests invalid changes |
+//! | [`invalid_ring_changes`] | an administrator requests invalid changes |
 //!
 //! | support module | purpose |
 //! |---|---|
@@ -42,25 +42,25 @@
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
 mod admin;
-mod agreement;
 mod anti_entropy;
 mod conditional;
 mod conflicts;
+mod consensus;
+mod corrupt_at_startup;
 mod corruption;
 mod dataset;
 mod deletes;
-mod departed;
 mod disks;
 mod fixture;
+mod former_members;
 mod full_disk;
 mod gateways;
 mod history;
 mod inspection;
+mod invalid_ring_changes;
 mod load;
 mod lost_disk;
 mod node_client;
-mod opening;
-mod refusals;
 mod replicas;
 mod restart;
 mod ring;
@@ -69,5 +69,5 @@ mod sites;
 mod timeline;
 mod types;
 mod under_load;
-mod zone;
 mod zone_cut;
+mod zone_loss;

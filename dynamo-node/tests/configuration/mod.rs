@@ -8,12 +8,12 @@ use dynamo_node::Config;
 
 /// Each TOML table, its struct and the source that defines it.
 const TABLES: [(&str, &str, &str); 7] = [
-    ("", "Config", include_str!("../../src/config.rs")),
-    ("tls", "Tls", include_str!("../../src/config.rs")),
+    ("", "Config", include_str!("../../src/config/mod.rs")),
+    ("tls", "Tls", include_str!("../../src/config/mod.rs")),
     ("store", "StoreConfig", include_str!("../../src/store/config.rs")),
     ("core", "Config", include_str!("../../core/src/config.rs")),
-    ("log", "Log", include_str!("../../src/config.rs")),
-    ("http", "Http", include_str!("../../src/config.rs")),
+    ("log", "Log", include_str!("../../src/config/mod.rs")),
+    ("http", "Http", include_str!("../../src/config/mod.rs")),
     ("gateway", "GatewayConfig", include_str!("../../src/gateway/config.rs")),
 ];
 

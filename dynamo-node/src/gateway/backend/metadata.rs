@@ -22,8 +22,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{Backend, Bucket, TIMEOUT, unexpected_response};
 use crate::audit::Caller;
+use crate::context::inbox::NodeRequest;
 use crate::control;
-use crate::inbox::NodeRequest;
 
 /// The backoff between attempts to create a bucket, which can lose to concurrent metadata changes.
 const CREATE_PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];

@@ -58,7 +58,7 @@ pub(super) use self::watch::Watches;
 use super::access::{Access, Auth, Caller};
 use super::backend::{Backend, Bucket};
 use super::memory::{CHECK_INTERVAL, EVICTED};
-use crate::clients::{ErrorKey, RequestKind};
+use crate::observe::clients::{ErrorKey, RequestKind};
 
 const OPENAPI: &str = include_str!("openapi.json");
 

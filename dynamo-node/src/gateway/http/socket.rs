@@ -9,7 +9,7 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::Instant;
 
-use crate::clients::Meter;
+use crate::observe::clients::Meter;
 
 /// hyper doubles its read buffer whenever a read fills it, and keeps it while the connection is idle. This holds it at 32 KiB.
 const READ_BYTES_MAX: u64 = (32 << 10) - 1;

@@ -11,7 +11,7 @@ use super::database::Database;
 use super::decoder::Request;
 use super::session::Session;
 use super::table::{COMMANDS, Run, known_name};
-use crate::clients::{ErrorKey, RequestKind};
+use crate::observe::clients::{ErrorKey, RequestKind};
 
 /// Libraries and monitoring tools try these, and carry on after an error.
 const PROBES: &str =

@@ -23,7 +23,7 @@ use crate::gateway::backend::Backend;
 use crate::gateway::memory::{
     Buffer, CHECK_INTERVAL, Claim, EVICTED, Exhausted, Pipeline, Pool, Priority, RETRY_INTERVAL, SMALL_BYTES,
 };
-use crate::lifecycle::Standing;
+use crate::observe::lifecycle::Standing;
 
 /// How long a client has to finish sending a command.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);

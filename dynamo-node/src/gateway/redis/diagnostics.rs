@@ -10,10 +10,10 @@ use shared::wire::types::Collection;
 
 use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
 use super::database::{Database, parse_key};
-use crate::clients::{RedisSession, Tally};
 use crate::gateway::access::Access;
 use crate::gateway::backend::{Backend, Found, now_ms};
 use crate::gateway::memory::value_bytes;
+use crate::observe::clients::{RedisSession, Tally};
 
 /// `CLIENT LIST` shortens names to this, which bounds its reply.
 const LISTED_NAME_BYTES_MAX: usize = 256;

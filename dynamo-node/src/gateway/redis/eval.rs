@@ -16,8 +16,8 @@ use super::database::{Database, parse_key};
 use super::optimistic::{self, Step};
 use super::table::{self, Command};
 use super::{lua, scripts, server};
-use crate::clients::Operation;
 use crate::gateway::access::Access;
+use crate::observe::clients::Operation;
 
 /// How often a script is restarted on a key that it did not declare first. A key that contains the time can change in between.
 const RESTARTS_MAX: usize = 3;

@@ -16,7 +16,7 @@ use super::codec::{Error, Prefix};
 use super::database::Database;
 use crate::gateway::backend::Backend;
 use crate::gateway::endpoints::{Endpoint, Endpoints};
-use crate::lifecycle::Reach;
+use crate::observe::lifecycle::Reach;
 
 const RELIEF_INTERVAL: Duration = Duration::from_millis(200);
 

@@ -26,9 +26,9 @@ use super::database::Database;
 use super::eval::{Eval, credential, timed};
 use super::transaction::abort_at_limit;
 use super::workers::Worker;
-use crate::clients::Meter;
 use crate::gateway::backend::{Backend, Bucket, METER, unexpected_response};
 use crate::gateway::memory::Charge;
+use crate::observe::clients::Meter;
 
 /// A job is not evaluated again after this time.
 const TIMEOUT: Duration = Duration::from_secs(10);

@@ -7,7 +7,7 @@ use super::database::Database;
 use super::decoder::Request;
 use super::failover::best_node;
 use crate::gateway::endpoints::Endpoint;
-use crate::lifecycle::site_members;
+use crate::observe::lifecycle::site_members;
 
 pub(super) async fn sentinel(database: &Database, args: &[Bytes]) -> Outcome {
     let backend = &database.backend;

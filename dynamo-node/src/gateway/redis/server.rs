@@ -6,9 +6,9 @@ use super::codec::{Error, Outcome, Reply, keyword};
 use super::database::database_count;
 use super::keyspace::matches;
 use super::table::Command;
-use crate::clients::slow_log;
 use crate::gateway::access::Access;
 use crate::gateway::backend::{Backend, now_ms};
+use crate::observe::clients::slow_log;
 
 /// The version reported to clients, which use it to choose their handshake.
 pub(super) const REDIS_VERSION: &str = "7.2.0";

@@ -4,7 +4,7 @@ use dynamo_core::interface::measure::Decision;
 use shared::wire::conditional::{ConditionalReport, ConditionalStats};
 
 use super::{live, totals};
-use crate::prometheus::Page;
+use crate::observe::prometheus::Page;
 
 /// The recent window is the current period and the one before.
 const PERIOD_SECONDS: u64 = 10;

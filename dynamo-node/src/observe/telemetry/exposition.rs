@@ -6,7 +6,7 @@ use shared::id::{Boot, NodeId};
 use shared::wire::status::Liveness;
 
 use super::totals::{Answers, BOUNDS_US, Latencies, Operations, Peer, Totals};
-use crate::prometheus::{Labels, Page, seconds};
+use crate::observe::prometheus::{Labels, Page, seconds};
 
 /// Renders all metrics in `totals`.
 pub(super) fn text(node: NodeId, boot: Boot, totals: &Totals) -> String {

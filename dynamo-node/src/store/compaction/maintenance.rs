@@ -9,11 +9,11 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
 use super::deletions::{Activity, Deletions};
+use crate::diagnostics::warnings::HAS_FINDING;
 use crate::store::StoreState;
 use crate::store::datadir::reserve::{Reserve, check_inodes, free_bytes};
 use crate::store::engine::flush::Flusher;
 use crate::store::format::layout::Space;
-use crate::warnings::HAS_FINDING;
 
 /// How often free disk space is checked.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -74,7 +74,7 @@ pub(crate) use compaction::{MAJOR_BYTES_MAX, Plan};
 pub(crate) use error::{EngineError, EngineResult, catch_panic};
 pub(crate) use strategy::LEVEL0_TABLES;
 
-use crate::failing::Failing;
+use crate::diagnostics::failed_tasks::Failing;
 use compaction::Compactions;
 use database::{Database, Handle};
 use deleter::Deleter;

@@ -22,13 +22,13 @@ use shared::wire::usage::Usage;
 use super::overlay::{CachedObject, Last, Overlay, PendingHint};
 use super::row_cache::RowCache;
 use super::scan::{Overlaid, ScanRange};
+use crate::diagnostics::warnings::HAS_FINDING;
 use crate::store::StoreState;
 use crate::store::engine::blocks::Suspect;
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::index::expired::due_ms;
 use crate::store::index::usage::usage_of;
-use crate::warnings::HAS_FINDING;
 
 const RING: (Token, Token) = (Token(0), Token(u128::MAX));
 

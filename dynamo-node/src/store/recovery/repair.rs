@@ -13,12 +13,12 @@ use dynamo_core::durable::PersistentState;
 use shared::level::Durability;
 
 use super::object_repair;
+use crate::diagnostics::warnings::HAS_FINDING;
 use crate::store::StoreState;
 use crate::store::engine::blocks::{self, Affected, Suspect};
 use crate::store::engine::{EngineError, EngineResult, Rows};
 use crate::store::format::layout::{self, Space};
 use crate::store::index::recount;
-use crate::warnings::HAS_FINDING;
 
 /// The polling interval while the writer drains. Repairs are too rare to justify a signal per batch.
 const WRITER_WAIT: Duration = Duration::from_millis(1);

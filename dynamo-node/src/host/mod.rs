@@ -1,5 +1,0 @@
-//! What the host provides to a node.
-
-pub(crate) mod data_disk;
-pub(crate) mod mounts;
-pub(crate) mod resources;
