@@ -82,13 +82,15 @@ fn traffic(operations: u64, nodes: u64, rows: &[Row], random: &mut Random) -> Ve
         let (kind, median_us) = if random.unit() < 0.5 { (Kind::Get, 600.0) } else { (Kind::Put, 2_500.0) };
         let mut times = [0; 3].map(|_| random.time_us(median_us));
         times.sort_unstable();
-        let (first, partition) = (random.next() % nodes, Partitions::DEFAULT.of(row.token()));
+        let first = random.next() % nodes;
+        let partition = Partitions::DEFAULT.of(row.token());
         for (rank, after_us) in (1..).zip(times) {
             let node = NodeId((first + u64::from(rank)) % nodes);
             measures.push(Measure::Counted { kind, partition, node, rank, decided: rank == 2, after_us });
         }
         let [_, after_us, _] = times;
-        let (ending, token) = (Ending::Done, row.token());
+        let ending = Ending::Done;
+        let token = row.token();
         measures.push(Measure::Answered { kind, ending, token, partition, row, bytes: 1_000, after_us });
     }
     measures
@@ -100,9 +102,12 @@ fn at(second: u64) -> Now {
 
 fn observed() -> Observed {
     let mut status = NodeReport::default();
-    (status.whoami.state_version, status.memory_bytes) = (Some(5), Some(1 << 28));
-    (status.partitions_owned, status.partitions_compared) = (600, 600);
-    (status.store.records, status.store.disk_used_bytes) = (1_000_000, 1 << 33);
+    status.whoami.state_version = Some(5);
+    status.memory_bytes = Some(1 << 28);
+    status.partitions_owned = 600;
+    status.partitions_compared = 600;
+    status.store.records = 1_000_000;
+    status.store.disk_used_bytes = 1 << 33;
     Observed { status, ring_version: 1, calls_under_way: 30, ..Observed::default() }
 }
 
@@ -117,8 +122,11 @@ fn main() -> Result<(), Failure> {
         (0..20).map(|_| traffic(operations, nodes, &rows, &mut random)).collect();
     let observed = observed();
 
-    let (mut recorder, mut archive) = (Recorder::new(at(0)), Archive::new(NodeId(1), Boot(1)));
-    let (mut measuring, mut rolling, mut archiving) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
+    let mut recorder = Recorder::new(at(0));
+    let mut archive = Archive::new(NodeId(1), Boot(1));
+    let mut measuring = Duration::ZERO;
+    let mut rolling = Duration::ZERO;
+    let mut archiving = Duration::ZERO;
     let mut measured = 0;
     for (second, measures) in (1..=SECONDS).zip(workload.iter().cycle()) {
         let begun = Stopwatch::now();

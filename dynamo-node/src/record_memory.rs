@@ -124,7 +124,8 @@ impl RecordMemory {
     }
 
     fn leases(&self) -> MutexGuard<'_, Leases> {
-        let (mut leases, now) = (self.leases.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        let mut leases = self.leases.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = Instant::now();
         leases.all.retain(|lease| lease.holder.strong_count() > 0 && now - lease.since < LEASE_MAX);
         self.has_refused.store(!leases.all.is_empty() && !leases.refused.is_empty(), Relaxed);
         leases

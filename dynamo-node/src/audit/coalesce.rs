@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn repeated_refusals_are_coalesced() {
-        let (mut coalescer, now) = (Coalescer::default(), Instant::now());
+        let mut coalescer = Coalescer::default();
+        let now = Instant::now();
         assert_eq!(coalescer.deadline(), None);
         let first = coalescer.note(refusal(1, "expired"), now).unwrap();
         assert_eq!((first.from.as_deref(), first.times), (Some("127.0.0.1:1"), None));
@@ -136,7 +137,8 @@ mod tests {
 
     #[test]
     fn frequent_deletions_are_counted_and_hide_no_others() {
-        let (mut coalescer, now) = (Coalescer::default(), Instant::now());
+        let mut coalescer = Coalescer::default();
+        let now = Instant::now();
         let mut note =
             |who: &str, bucket: &str| coalescer.note_deletion(Some(who.into()), bucket.parse().unwrap(), now);
         assert_eq!((0..100).filter(|_| note("tests", "redis-0")).count() as u64, DELETIONS_MAX);
@@ -148,7 +150,8 @@ mod tests {
 
     #[test]
     fn distinct_refusals_are_bounded_but_all_counted() {
-        let (mut coalescer, now) = (Coalescer::default(), Instant::now());
+        let mut coalescer = Coalescer::default();
+        let now = Instant::now();
         let immediate = (0..10_000).filter_map(|n| coalescer.note(refusal(1, &n.to_string()), now)).count();
         coalescer.note_others(5, now);
         let lines = coalescer.due(now + WINDOW);

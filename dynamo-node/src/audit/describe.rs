@@ -20,7 +20,9 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
             let is_local = matches!(command, Command::InitLocalQuorums(_));
             let scope = if is_local { " in each zone" } else { "" };
             let members = list(init.members.iter().map(|member| &member.name));
-            let (name, quorum, partitions) = (&init.name, init.quorum, init.partitions.count());
+            let name = &init.name;
+            let quorum = init.quorum;
+            let partitions = init.partitions.count();
             let text =
                 format!("create cluster {name} with {members}: {quorum}{scope}, {partitions} partitions");
             let fields = with(init_json(init), "local_quorums", is_local.then_some(Value::Bool(true)));
@@ -204,7 +206,8 @@ fn set_cluster(before: &ClusterConfig, version: Option<u64>, after: &ClusterConf
 }
 
 fn scoped(verb: &str, Scope { bucket, partition, peer }: &Scope) -> Description {
-    let (bucket, peer) = (bucket.map(|id| id.to_string()), peer.map(|id| id.to_string()));
+    let bucket = bucket.map(|id| id.to_string());
+    let peer = peer.map(|id| id.to_string());
     let json = json!({ verb: { "bucket": bucket, "partition": partition.map(|id| id.0), "peer": peer } });
     let partition = partition.map_or("all partitions".to_owned(), |id| format!("partition {id}"));
     (format!("{verb} {partition}{}{}", prefixed(" of bucket ", bucket), prefixed(" with node ", peer)), json)
@@ -276,8 +279,8 @@ mod tests {
         assert_eq!(stage(Some(5)), json!({ "stage": { "changes": [], "replicas": 5 } }));
         let mut before = ClusterConfig::default();
         before.background = Some(BackgroundSettings::default());
-        let (mut after, set) =
-            (before.clone(), |after| Command::SetCluster { before: before.clone(), version: None, after });
+        let set = |after| Command::SetCluster { before: before.clone(), version: None, after };
+        let mut after = before.clone();
         after.r = 2;
         assert_eq!(json(&set(after.clone()))["set_cluster"]["after"].as_object().unwrap().len(), 6);
         after.background.as_mut().unwrap().max_percent = 77;
@@ -309,11 +312,13 @@ mod tests {
     fn describes_bucket_and_repair_requests() {
         let name = "carts".parse().unwrap();
         let mut patch = BucketConfigPatch::default();
-        (patch.r, patch.time_to_live_ms) = (Some(Some(2)), Some(None));
+        patch.r = Some(Some(2));
+        patch.time_to_live_ms = Some(None);
         let set = Command::ConfigureBucket { name, expects: BucketExpects::Either, patch: Box::new(patch) };
         assert_eq!(text(&set), "create or change bucket carts: r 2, time_to_live_ms reset to default");
         assert_eq!(json(&set)["set_bucket"]["settings"], json!({ "r": 2, "time_to_live_ms": null }));
-        let (name, patch) = ("carts".parse().unwrap(), Box::default());
+        let name = "carts".parse().unwrap();
+        let patch = Box::default();
         let plain = Command::ConfigureBucket { name, expects: BucketExpects::Absent, patch };
         assert_eq!(text(&plain), "create bucket carts");
         let delete = Command::DeleteBucket { bucket: BucketId(7) };

@@ -167,7 +167,8 @@ impl Files {
 
 /// The end of a file, which may begin within a line.
 pub(super) fn read_end(path: &Path) -> io::Result<Vec<u8>> {
-    let (mut file, mut end) = (File::open(path)?, Vec::new());
+    let mut file = File::open(path)?;
+    let mut end = Vec::new();
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
     file.read_to_end(&mut end)?;
     Ok(end)

@@ -64,7 +64,8 @@ impl Log {
 
 /// Encodes the events as newline-terminated lines, and returns them with their sequence numbers.
 fn lines(chain: &mut Chain, events: Vec<Event>) -> io::Result<(Vec<u8>, Vec<u64>)> {
-    let (mut text, mut numbers) = (Vec::new(), Vec::new());
+    let mut text = Vec::new();
+    let mut numbers = Vec::new();
     let at_ms = crate::clocks::wall().0;
     for event in events {
         let sequence = chain.sequence() + 1;

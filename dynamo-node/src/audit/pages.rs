@@ -52,7 +52,8 @@ pub(super) fn page(files: &Files, after: u64, limit: u32) -> io::Result<Vec<Audi
 
 fn read(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
     let limit = limit.clamp(1, LINES_MAX) as usize;
-    let (mut page, mut bytes) = (Vec::new(), 0);
+    let mut page = Vec::new();
+    let mut bytes = 0;
     let mut sequence = 0;
     for path in relevant(files, after)? {
         for line in lines_of(&complete_lines(&path)?) {

@@ -71,7 +71,8 @@ impl AuditWriter {
 
     fn work(&mut self, jobs: Vec<Job>) {
         let now = Instant::now();
-        let (mut events, mut waiting) = (Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut waiting = Vec::new();
         for job in jobs {
             match job {
                 Job::Write { event, done } => {

@@ -37,9 +37,11 @@ pub(crate) struct Variable {
 impl Environment {
     /// Selects the settings among variables. An empty one counts as unset.
     pub fn new(all: impl IntoIterator<Item = (OsString, OsString)>) -> Self {
-        let (keys, mut environment) = (keys(), Self::default());
+        let keys = keys();
+        let mut environment = Self::default();
         for (name, value) in all {
-            let (name, value) = (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned());
+            let name = name.to_string_lossy().into_owned();
+            let value = value.to_string_lossy().into_owned();
             let Some(rest) =
                 name.strip_prefix(PREFIX).filter(|_| !value.is_empty() && !FLAGS.contains(&name.as_str()))
             else {
@@ -68,7 +70,8 @@ impl Environment {
 impl Variable {
     /// The setting as a line of TOML.
     pub(super) fn line(&self) -> String {
-        let (key, text) = (self.key.last().copied().unwrap_or_default(), self.value.trim());
+        let key = self.key.last().copied().unwrap_or_default();
+        let text = self.value.trim();
         let value = match (text.parse::<i64>(), text.parse::<bool>()) {
             _ if LISTS.contains(&key) => text.split(',').map(str::trim).collect::<Vec<_>>().into(),
             (Ok(number), _) if !TEXTS.contains(&key) => toml::Value::Integer(number),

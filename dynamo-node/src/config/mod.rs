@@ -270,7 +270,8 @@ impl Config {
 
     /// A variable's setting in TOML. Each is checked alone, so that any later type error is in the file.
     fn checked_line(variable: &environment::Variable) -> Result<String, ConfigError> {
-        let (line, path) = (variable.line(), Path::new(&variable.name));
+        let line = variable.line();
+        let path = Path::new(&variable.name);
         let line =
             quantities::as_numbers(&line, &Document::new(&line, path)).map_err(ConfigError::without_line)?;
         let alone = Self::merged(MINIMAL, std::slice::from_ref(&line));

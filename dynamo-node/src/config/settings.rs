@@ -61,12 +61,15 @@ impl Config {
     pub(crate) fn settings(&self, file: &Self) -> Vec<Setting> {
         let mut defaults = Self::parse(MINIMAL, Path::new("")).expect("a valid configuration");
         defaults.fit(self.resources, |_| false);
-        let (defaults, running, file) = (defaults.values(), self.values(), file.values());
+        let defaults = defaults.values();
+        let running = self.values();
+        let file = file.values();
         let names: BTreeSet<&String> = running.keys().chain(file.keys()).collect();
         let setting = |name: &String| {
             let value = |values: &BTreeMap<String, String>| values.get(name).cloned().unwrap_or_default();
             let mut setting = Setting::default();
-            (setting.name, setting.value) = (name.clone(), value(&running));
+            setting.name.clone_from(name);
+            setting.value = value(&running);
             setting.is_default = setting.value == value(&defaults);
             setting.is_reloadable = RELOADABLE.contains(&name.as_str());
             setting.is_per_node = PER_NODE.contains(&name.as_str());

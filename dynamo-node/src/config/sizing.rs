@@ -47,7 +47,8 @@ impl Resources {
 impl Config {
     /// Scales the settings that the operator has not set. Buffers shrink to no less than an eighth.
     pub(super) fn fit(&mut self, resources: Resources, is_set: impl Fn(&[&str]) -> bool) {
-        (self.resources, self.store.processors) = (resources, resources.processors);
+        self.resources = resources;
+        self.store.processors = resources.processors;
         if !is_set(&["store", "lanes"]) {
             self.store.lanes = (resources.processors / 4).clamp(2, 8);
         }

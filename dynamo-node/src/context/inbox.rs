@@ -96,7 +96,8 @@ pub(crate) struct ClientCall {
 impl ClientCall {
     /// Deducts its time in the inbox from its timeout. A write that waited through a long pause has none left.
     pub(crate) fn deduct(&mut self, waited: Duration) {
-        let (request, waited_ms) = (&mut self.request, u32::try_from(waited.as_millis()).unwrap_or(u32::MAX));
+        let request = &mut self.request;
+        let waited_ms = u32::try_from(waited.as_millis()).unwrap_or(u32::MAX);
         let is_abandoned =
             u64::from(waited_ms) >= LONG_PAUSE_MS && matches!(request.verb, Verb::Put(_) | Verb::Update(_));
         request.timeout_ms = if is_abandoned { 0 } else { request.timeout_ms.saturating_sub(waited_ms) };

@@ -112,7 +112,9 @@ impl ServerContext {
     /// Counts a rejected request, and records it in the audit log.
     pub(crate) fn refused(&self, connection: &Connection, what: &str, code: &str, reason: &str) {
         self.refused_requests.fetch_add(1, Relaxed);
-        let (what, code, reason) = (what.to_owned(), code.to_owned(), reason.to_owned());
+        let what = what.to_owned();
+        let code = code.to_owned();
+        let reason = reason.to_owned();
         self.auditor.refused(Refusal { caller: Caller::of(connection), what, code, reason });
     }
 

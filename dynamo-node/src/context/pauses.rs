@@ -128,7 +128,8 @@ impl Epoch {
     }
 
     pub(crate) async fn ended(&self) {
-        let (mut resumed, mut registered) = (pin!(self.pauses.resumed.notified()), Waker::noop().clone());
+        let mut resumed = pin!(self.pauses.resumed.notified());
+        let mut registered = Waker::noop().clone();
         poll_fn(|cx| {
             // Polling takes a lock that all connections share, so it is not repeated for the same task.
             if !registered.will_wake(cx.waker()) {

@@ -109,7 +109,8 @@ mod tests {
     fn loss_report_is_a_barrier_for_shards() {
         let shards = ShardCount::up_to(2);
         let [one, other] = shards.ids().collect::<Vec<_>>()[..] else { panic!("there are two") };
-        let (completions, woken) = (Completions::new(shards), RefCell::new(Vec::new()));
+        let completions = Completions::new(shards);
+        let woken = RefCell::new(Vec::new());
         let add = |incoming| completions.add(incoming, |who| woken.borrow_mut().push(who));
         let lost = Completion::Lost(TokenRange { first: Token(0), last: Token(9) });
         add(vec![synced(one, 0), synced(other, 0), synced(one, 1)]);

@@ -103,7 +103,8 @@ fn require_bucket(server: &ServerContext, name: &Name) -> Result<(), Failure> {
 
 impl Turn<'_> {
     pub(super) fn report(&self, query: Query, to: ReportTo) {
-        let (server, archiver) = (Arc::clone(self.server), self.archiver);
+        let server = Arc::clone(self.server);
+        let archiver = self.archiver;
         match query {
             Query::Node => send_report(to, Ok(Report::Node(Box::new((self.measure)())))),
             Query::Configuration => to.send(Ok(Report::Configuration(server.configuration.borrow().clone()))),
@@ -126,7 +127,8 @@ impl Turn<'_> {
     }
 
     pub(super) fn acknowledge_loss(&self, pending: PendingCommand) {
-        let (acknowledge, server) = (self.store.acknowledge_loss(), Arc::clone(self.server));
+        let acknowledge = self.store.acknowledge_loss();
+        let server = Arc::clone(self.server);
         spawn_blocking(move || {
             pending.finish_local(&server, acknowledge().map_err(|reason| server.store_failed(&reason)));
         });
@@ -135,7 +137,8 @@ impl Turn<'_> {
 
 async fn load(server: &ServerContext, archiver: &Archiver, seconds: u32, to: ReportTo) {
     let Some((sources, metadata)) = server.usage.sources() else { return to.send(Err(waiting(server))) };
-    let (stored, clients) = (sources.sizes(&metadata.state).await, Arc::clone(&server.clients));
+    let stored = sources.sizes(&metadata.state).await;
+    let clients = Arc::clone(&server.clients);
     archiver.run(move |state| {
         let report = state.partitions.report(metadata.state.ring_version, seconds);
         let keys = clients.hot_keys(report.seconds);

@@ -33,7 +33,8 @@ use table::{CommandHandler, QueryHandler};
 
 /// Serves a connection of the status or admin plane until it closes.
 pub(crate) async fn serve(connection: &Connection, server: &ServerContext, plane: Plane) {
-    let (mut received, mut is_open) = (Vec::new(), true);
+    let mut received = Vec::new();
+    let mut is_open = true;
     while is_open && connection.take_incoming(&mut received).await {
         for incoming in received.drain(..) {
             let Some((payload, responder)) = server.expect_request(connection, incoming) else { return };
@@ -81,7 +82,8 @@ impl Call<'_> {
         let Self { connection, server, .. } = self;
         let audited = async {
             let command = server.admit(decode_command(connection.protocol(), payload))?;
-            let (caller, remote) = (connection.identity(), connection.remote_addr());
+            let caller = connection.identity();
+            let remote = connection.remote_addr();
             let admin =
                 command_text(&command, server.metadata.borrow().as_ref().map(|metadata| &metadata.state));
             tracing::info!(%caller, serial = caller.serial, %remote, admin, "admin request received");
@@ -129,7 +131,8 @@ pub(crate) type ReloadRequest = (Command, PendingCommand);
 impl PendingCommand {
     /// Responds once the result is synced to the audit log.
     pub(crate) fn finish(self, server: &ServerContext, result: &AdminResult) {
-        let (Self(entry, to), reply) = (self, Reply::Command(result.clone()));
+        let Self(entry, to) = self;
+        let reply = Reply::Command(result.clone());
         server.auditor.log_result(entry, result, server.state_version.load(Relaxed), move || to.send(reply));
     }
 

@@ -167,7 +167,8 @@ impl Daemon {
         process::prepare();
         server.backups.load(&config.data_dir);
         let live = LiveConfig::new(&config, &server);
-        let (service, metadata) = (Arc::clone(&server.usage), server.metadata.subscribe());
+        let service = Arc::clone(&server.usage);
+        let metadata = server.metadata.subscribe();
         let usage = usage::start(service, node, metadata, opened.store.usage(), endpoint.clone());
         let (reload_sender, reloads) = mpsc::unbounded_channel();
         let runtime = build_runtime(&config, me, opened, &endpoint, &server, reload_sender)?;
@@ -219,13 +220,15 @@ impl Daemon {
 
     /// Reloads the CA, and the certificates and keys of the node and the gateway; an error changes nothing.
     pub async fn reload(&self) -> Result<(), StartError> {
-        let (tls, files) = (self.tls.clone(), Arc::clone(&self.certificate_files));
+        let tls = self.tls.clone();
+        let files = Arc::clone(&self.certificate_files);
         let read = move || {
             files.loading();
             credentials(&tls)
         };
         let (credentials, _) = blocking(read).await??;
-        let (config, own) = (self.gateway_config.clone(), credentials.clone());
+        let config = self.gateway_config.clone();
+        let own = credentials.clone();
         let gateway_tls = blocking(move || GatewayTls::read(&config, &own))
             .await?
             .map_err(StartError::GatewayCertificate)?;
@@ -241,7 +244,9 @@ impl Daemon {
 
     /// Stores a certificate for the key that the node has generated. [`Self::reload`] puts it to use.
     pub(crate) async fn store_certificate(&self, pem: String) -> Result<(), String> {
-        let (tls, own, key) = (self.tls.clone(), self.identity.clone(), self.server.tls.take_next_key());
+        let tls = self.tls.clone();
+        let own = self.identity.clone();
+        let key = self.server.tls.take_next_key();
         blocking(move || renewal::store(&tls, &own, pem, key)).await.map_err(|error| error.to_string())?
     }
 
@@ -317,14 +322,17 @@ async fn open(
         tracing::warn!("{}; {}", shortage.cause, shortage.hint);
         start_failure::report(config, shortage).await;
     }
-    let (dir, mut settings, cluster) = (config.data_dir.clone(), config.store.clone(), identity.cluster);
+    let dir = config.data_dir.clone();
+    let mut settings = config.store.clone();
+    let cluster = identity.cluster;
     settings.purge_interval_ms = config.core.reap_interval_ms;
     let complete = Box::new(move |completions| dispatcher.complete(completions));
     Ok(blocking(move || Store::open(&dir, cluster, node, settings, complete)).await??)
 }
 
 async fn open_audit(config: &Config, opened: &Opened) -> Result<Audit, StartError> {
-    let (dir, boot) = (config.data_dir.clone(), opened.durable.boot);
+    let dir = config.data_dir.clone();
+    let boot = opened.durable.boot;
     let audit = blocking(move || Audit::open(&dir, boot)).await?;
     audit.map_err(|source| StartError::Audit { path: config.data_dir.clone(), source })
 }
@@ -339,13 +347,16 @@ fn build_runtime(
 ) -> Result<Runtime, StartError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)?;
-    let (clocks, mut effects) = (Clocks::new(), Effects::default());
+    let clocks = Clocks::new();
+    let mut effects = Effects::default();
     let own = [me.address, endpoint.local_addr()];
     let peers = Peers::new(own, endpoint.clone(), Arc::clone(server), &config.seeds);
     let archiver = Archiver::start(Archive::new(me.node, durable.boot), Arc::clone(&server.clients));
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
     let monitor = Monitor::new(describe(config, endpoint.identity()), durable.recovery, durable.boot);
-    let (shards, now, mut seeds) = (server.dispatcher.shards, clocks.now(), Entropy::new(seed));
+    let shards = server.dispatcher.shards;
+    let now = clocks.now();
+    let mut seeds = Entropy::new(seed);
     let departure_ms = config.drain_ms.max(DEPARTURE_MIN_MS);
     let core = dynamo_core::config::Config { shards, departure_ms, ..config.core.clone() };
     let node = Node::new(now, me, core, durable, seeds.draw_block(), &mut effects);

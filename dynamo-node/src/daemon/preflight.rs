@@ -64,7 +64,8 @@ pub(crate) fn check_restart(
 
 /// The settings of `file` that the node has not read yet.
 fn edited(file: &Config, loaded: &ConfigurationReport) -> Vec<String> {
-    let (mut values, mut edited) = (file.values(), Vec::new());
+    let mut values = file.values();
+    let mut edited = Vec::new();
     for Setting { name, value, pending, .. } in &loaded.settings {
         // The command line or the environment may override the log level.
         if values.remove(name).unwrap_or_default() != *pending.as_ref().unwrap_or(value)

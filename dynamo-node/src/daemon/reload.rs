@@ -62,14 +62,16 @@ impl LiveConfig {
 
     /// Adopts the reloadable settings and reports all changes. Returns the names of those adopted.
     fn adopt(&mut self, file: Config) -> Vec<String> {
-        let (before, level) = (self.running.values(), self.running.log.level.clone());
+        let before = self.running.values();
+        let level = self.running.log.level.clone();
         self.running.take_reloadable(&file);
         if file.log.level == self.file.log.level {
             // A level from the command line or the environment lasts until the file's is edited.
             self.running.log.level = level;
         }
         self.file = file;
-        let (mut applied, mut text) = (Vec::new(), vec!["configuration reloaded".to_owned()]);
+        let mut applied = Vec::new();
+        let mut text = vec!["configuration reloaded".to_owned()];
         let mut pending = Vec::new();
         for setting in self.running.settings(&self.file) {
             if setting.pending.is_some() {
@@ -94,7 +96,8 @@ impl LiveConfig {
         let mut report = ConfigurationReport::default();
         let path = self.file.file.as_ref().and_then(|path| std::path::absolute(path).ok());
         report.file = path.map(|path| path.display().to_string());
-        (report.settings, report.reload) = (self.running.settings(&self.file), reload);
+        report.settings = self.running.settings(&self.file);
+        report.reload = reload;
         self.server.configuration.send_replace(report);
     }
 }

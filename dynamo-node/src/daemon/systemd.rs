@@ -47,8 +47,10 @@ pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> Infallible {
     }
     let is_member = lifecycle.is_member();
     let feed_every = sd_notify::watchdog_enabled().map(|limit| limit / 4);
-    let (began, mut fed, mut is_ready, mut last_status) =
-        (Instant::now(), Instant::now(), false, String::new());
+    let began = Instant::now();
+    let mut fed = Instant::now();
+    let mut is_ready = false;
+    let mut last_status = String::new();
     loop {
         sleep(POLL_INTERVAL).await;
         let unready = lifecycle.unready();

@@ -50,7 +50,8 @@ impl Failing {
 
     /// Records a failure without logging it. Returns whether the error is new.
     pub(crate) fn record(&self, operation: &str, error: &impl Display, prevents_start: bool) -> bool {
-        let (mut all, error) = (self.lock(), error.to_string());
+        let mut all = self.lock();
+        let error = error.to_string();
         let failing = all.entry(operation.to_owned()).or_insert_with(|| FailingOperation {
             operation: operation.to_owned(),
             since_ms: wall().0,

@@ -298,7 +298,8 @@ mod tests {
     }
 
     fn lines() -> (Arc<Lines>, Sender<io::Result<usize>>, Receiver<String>) {
-        let ((gate, results), (taken, read)) = (mpsc::channel(), mpsc::channel());
+        let (gate, results) = mpsc::channel();
+        let (taken, read) = mpsc::channel();
         (Lines::start(GatedSink { results, taken }), gate, read)
     }
 

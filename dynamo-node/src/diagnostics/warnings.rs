@@ -78,7 +78,8 @@ impl Warnings {
         let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let describe = |series: &Series| {
-            let (interval_ms, quiet_ms) = (ms(series.interval()?), ms(now - series.last));
+            let interval_ms = ms(series.interval()?);
+            let quiet_ms = ms(now - series.last);
             Some(RepeatedWarning { quiet_ms, interval_ms, ..series.latest.clone() })
         };
         all.values().filter(|series| !series.is_over(now)).filter_map(describe).collect()
@@ -94,8 +95,10 @@ impl Warnings {
             bursts: [now].into(),
             last: now,
         });
-        let (count, first_ms) = (series.latest.count + 1, series.latest.first_ms);
-        (series.latest, series.last) = (RepeatedWarning { count, first_ms, ..warning }, now);
+        let count = series.latest.count + 1;
+        let first_ms = series.latest.first_ms;
+        series.latest = RepeatedWarning { count, first_ms, ..warning };
+        series.last = now;
         if series.bursts.back().is_some_and(|began| now - *began >= BURST) {
             series.bursts.push_back(now);
         }
@@ -122,7 +125,8 @@ impl<S: Subscriber> Layer<S> for Warnings {
         if *source.level() > Level::WARN || source.name() == HAS_FINDING {
             return;
         }
-        let (mut message, mut fields) = (String::new(), String::new());
+        let mut message = String::new();
+        let mut fields = String::new();
         event.record(&mut |field: &Field, value: &dyn Debug| {
             _ = match field.name() {
                 "message" => write!(message, "{value:?}"),
@@ -155,7 +159,8 @@ mod tests {
 
     #[test]
     fn repeats_are_reported_despite_a_flood_but_a_burst_is_not() {
-        let (warnings, start) = (Warnings::default(), Instant::now());
+        let warnings = Warnings::default();
+        let start = Instant::now();
         let at = |second| start + Duration::from_secs(second);
         (0..100).for_each(|n| warnings.record(start, warning(format!("partition {n} is behind"))));
         (0..6).for_each(|n| warnings.record(at(n * 10), warning(format!("cannot open table {n}"))));

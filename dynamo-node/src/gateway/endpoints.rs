@@ -70,8 +70,8 @@ impl Endpoints {
             };
             let others = site_members(&metadata.state, server.node).filter(|(node, _)| **node != server.node);
             let found = join_all(others.map(|(&node, member)| ask(node, member))).await;
-            (*asked, *known) =
-                (Some(Instant::now()), found.into_iter().flatten().map(|peer| (peer.node, peer)).collect());
+            *asked = Some(Instant::now());
+            *known = found.into_iter().flatten().map(|peer| (peer.node, peer)).collect();
         }
         known.values().cloned().collect()
     }
@@ -128,7 +128,8 @@ mod tests {
             let mut configuration = ConfigurationReport::default();
             for (name, value) in [("gateway.redis_listen", listen), ("advertise", advertise)] {
                 let mut setting = Setting::default();
-                (setting.name, setting.value) = (name.into(), value.into());
+                setting.name = name.into();
+                setting.value = value.into();
                 configuration.settings.push(setting);
             }
             endpoint(NodeId(1), "192.0.2.1:7400".parse().unwrap(), &configuration, true)

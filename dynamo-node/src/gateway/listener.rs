@@ -157,7 +157,8 @@ impl Connections {
 impl Listener {
     /// Returns when the node is stopping and all connections have closed.
     pub(super) async fn accept(mut self, socket: TcpListener) {
-        let (clients, mut connections) = (self.backend.clients(), Connections::default());
+        let clients = self.backend.clients();
+        let mut connections = Connections::default();
         clients.listens_on(self.protocol.port());
         let mut closing = pin!(self.backend.lifecycle().closing());
         loop {
@@ -321,10 +322,9 @@ impl Listener {
         if let Auth::Certificate { identity, .. } = &auth {
             meter.identify_certificate(&identity.name);
         }
-        let (backend, caller) = (
-            Arc::clone(&self.backend),
-            Caller { from, auth, is_authenticated, meter: Arc::clone(&meter), epoch: self.epoch.clone() },
-        );
+        let backend = Arc::clone(&self.backend);
+        let caller =
+            Caller { from, auth, is_authenticated, meter: Arc::clone(&meter), epoch: self.epoch.clone() };
         let served = match self.protocol {
             Protocol::Http => {
                 METER.scope(Arc::clone(&meter), http::serve(&mut stream, backend, caller)).await

@@ -54,7 +54,8 @@ impl Backups {
         record.at_ms = crate::clocks::wall().0;
         let mut state = self.lock();
         state.add(record)?;
-        let (file, records) = (state.file.clone(), state.records.clone());
+        let file = state.file.clone();
+        let records = state.records.clone();
         let what = format!(
             "{} backup completed (keys: {}, bytes: {})",
             scope(record.is_partial),
@@ -76,7 +77,8 @@ impl Backups {
 impl State {
     fn add(&mut self, record: BackupRecord) -> Result<(), Failure> {
         if self.minute != record.at_ms / 60_000 {
-            (self.minute, self.in_minute) = (record.at_ms / 60_000, 0);
+            self.minute = record.at_ms / 60_000;
+            self.in_minute = 0;
         }
         if self.in_minute >= PER_MINUTE_MAX {
             return Err(Failure::Refused {
@@ -109,7 +111,8 @@ mod tests {
 
     #[test]
     fn a_flood_of_partial_backups_is_bounded_and_keeps_the_full_one() {
-        let (mut state, mut partial) = (State::default(), BackupRecord::default());
+        let mut state = State::default();
+        let mut partial = BackupRecord::default();
         partial.is_partial = true;
         state.add(BackupRecord::default()).unwrap();
         assert_eq!((0..1000).filter(|_| state.add(partial).is_ok()).count(), 119);

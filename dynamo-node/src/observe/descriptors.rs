@@ -27,7 +27,8 @@ impl Budget {
     fn within(limit: u64) -> Self {
         let files = usize::try_from(limit).unwrap_or(usize::MAX);
         let sockets = files.saturating_sub(cached_within(limit) + RESERVED_MAX.min(files / 4));
-        let (metrics, rejections) = ((sockets / 8).clamp(2, 256), (sockets / 16).clamp(1, 64));
+        let metrics = (sockets / 8).clamp(2, 256);
+        let rejections = (sockets / 16).clamp(1, 64);
         let connections = (sockets.saturating_sub(metrics) / 2).saturating_sub(rejections);
         Self { connections: connections.min(files / 4).max(1), rejections, metrics }
     }

@@ -273,7 +273,8 @@ impl Lifecycle {
             Some(cluster) => {
                 let needed = |owners: &[NodeId]| {
                     let quorum = cluster.quorum_of(owners);
-                    let (r, w) = (usize::from(quorum.r()), usize::from(quorum.w()));
+                    let r = usize::from(quorum.r());
+                    let w = usize::from(quorum.w());
                     // Any member can take a sloppy write, so W limits the owners only if too few members are left.
                     let has_fallbacks = !cluster.strict && reached >= w;
                     if has_fallbacks { r } else { r.max(w) }
@@ -296,7 +297,8 @@ impl Lifecycle {
     }
 
     pub(crate) fn set_replica(&self, status: &NodeReport) {
-        let (compared, owned) = (status.partitions_compared, status.partitions_owned);
+        let compared = status.partitions_compared;
+        let owned = status.partitions_owned;
         let catching_up = (compared < owned).then_some(Unready::CatchingUp { compared, owned });
         self.state().replica = status
             .store
@@ -325,7 +327,8 @@ fn missing_quorum<'a>(
     down: &BTreeSet<NodeId>,
     needed: impl Fn(&[NodeId]) -> usize,
 ) -> Option<Unready> {
-    let (mut without, mut total) = (0, 0);
+    let mut without = 0;
+    let mut total = 0;
     for owners in lists {
         total += 1;
         without += usize::from(owners.iter().filter(|owner| !down.contains(owner)).count() < needed(owners));

@@ -76,7 +76,8 @@ fn sites(page: &mut Page, peers: &[PeerLink]) {
     for peer in peers {
         if let Some(site) = &peer.remote_site {
             let (hints, age_ms) = sites.entry(site).or_default();
-            (*hints, *age_ms) = (*hints + peer.hints, peer.hinted_ms.max(*age_ms));
+            *hints += peer.hints;
+            *age_ms = peer.hinted_ms.max(*age_ms);
         }
     }
     if !sites.is_empty() {
@@ -147,7 +148,9 @@ mod tests {
         let peers =
             [(None, 9, 9_000), (Some("b"), 2, 1_500), (Some("b"), 3, 200)].map(|(site, hints, ms)| {
                 let mut peer = PeerLink::new(NodeId(hints), String::new());
-                (peer.remote_site, peer.hints, peer.hinted_ms) = (site.map(str::to_owned), hints, ms);
+                peer.remote_site = site.map(str::to_owned);
+                peer.hints = hints;
+                peer.hinted_ms = ms;
                 peer
             });
         let mut page = Page::default();

@@ -71,13 +71,15 @@ fn parse_totals(stat: &str, io: &str) -> ProcessUsage {
     let bytes = |field: &str| io.lines().find_map(|line| line.strip_prefix(field))?.trim().parse().ok();
     let mut usage = ProcessUsage::default();
     usage.cpu_us = ticks(11).zip(ticks(12)).map(|(user, system)| (user + system) * TICK_US);
-    (usage.disk_read_bytes, usage.disk_write_bytes) = (bytes("read_bytes:"), bytes("write_bytes:"));
+    usage.disk_read_bytes = bytes("read_bytes:");
+    usage.disk_write_bytes = bytes("write_bytes:");
     usage
 }
 
 fn per_second(readings: &VecDeque<(Instant, ProcessUsage)>) -> ProcessUsage {
     let rate = |field: fn(&ProcessUsage) -> Option<u64>| {
-        let ((end, new), (start, old)) = (readings.front()?, readings.back()?);
+        let (end, new) = readings.front()?;
+        let (start, old) = readings.back()?;
         let used = u128::from(field(new)?.checked_sub(field(old)?)?);
         (used * 1000).checked_div(end.duration_since(*start).as_millis())?.try_into().ok()
     };

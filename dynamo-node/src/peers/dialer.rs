@@ -36,7 +36,8 @@ pub(super) struct Dialer {
 impl Dialer {
     /// Runs until the peer is removed or the runtime exits.
     pub(super) async fn run(mut self) {
-        let (mut failures, mut restart_after) = (0, RESTART_AFTER);
+        let mut failures = 0;
+        let mut restart_after = RESTART_AFTER;
         loop {
             let address = *self.addresses.borrow_and_update();
             let Some(dialled) = self.dial(address, restart_after).await else {
@@ -46,7 +47,8 @@ impl Dialer {
             restart_after = RESTART_AFTER;
             match dialled {
                 Ok(connection) => {
-                    (failures, self.last_error) = (0, String::new());
+                    failures = 0;
+                    self.last_error = String::new();
                     if !self.serve(connection).await {
                         return;
                     }

@@ -235,8 +235,8 @@ impl Peers {
             let connections = self.connection(node).into_iter().chain(self.incoming.get(&node));
             let paths: Vec<_> = connections.map(Connection::path).collect();
             let Some(peer) = self.table.get_mut(&node) else { continue };
-            let (minimum, smoothed) =
-                (paths.iter().map(|path| path.min_rtt), paths.iter().map(|path| path.rtt));
+            let minimum = paths.iter().map(|path| path.min_rtt);
+            let smoothed = paths.iter().map(|path| path.rtt);
             // QUIC's round-trip estimates do not update during an outage.
             peer.distance.measure(minimum.min().zip(smoothed.min()).filter(|_| liveness != Liveness::Down));
             peer.distance.probe(&self.endpoint, *peer.address.borrow());
@@ -269,8 +269,8 @@ impl Peers {
     /// Adds the measurements to a report.
     pub(crate) fn describe(&self, link: &mut PeerLink) {
         if let Some(connection) = self.connection(link.node) {
-            (link.rtt_us, link.mtu) =
-                (connection.rtt().as_micros().try_into().ok(), Some(connection.path().mtu));
+            link.rtt_us = connection.rtt().as_micros().try_into().ok();
+            link.mtu = Some(connection.path().mtu);
         }
         if let Some(peer) = self.table.get(&link.node) {
             peer.quality.describe(link);

@@ -47,7 +47,8 @@ impl Outbox {
         });
         let entry = self.0.get_mut(index).expect("the entry exists");
         if used.is_none() {
-            (entry.to, entry.shares_lane) = (to, shares_lane());
+            entry.to = to;
+            entry.shares_lane = shares_lane();
         }
         entry
     }
@@ -56,7 +57,8 @@ impl Outbox {
 impl Peers {
     /// Adds a message to the turn's outbox. It is sent by [`Self::flush`] at the latest.
     pub(crate) fn enqueue(&self, envelope: &Envelope, outbox: &mut Outbox) {
-        let (to, body) = (envelope.to, &envelope.body);
+        let to = envelope.to;
+        let body = &envelope.body;
         let Some(protocol) = self.connection(to).map(Connection::protocol) else {
             return self.send(envelope);
         };

@@ -48,7 +48,9 @@ pub(super) struct Quality {
 impl Quality {
     /// Takes one second's readings. Returns whether packets were lost.
     pub(super) fn count(&mut self, paths: Vec<PathStats>, is_down: bool) -> bool {
-        let (mut sent, mut lost, mut bytes) = (0, 0, 0);
+        let mut sent = 0;
+        let mut lost = 0;
+        let mut bytes = 0;
         for path in &paths {
             let before = self.paths.iter().find(|before| before.opened == path.opened);
             bytes += path.sent_bytes.saturating_sub(before.map_or(0, |before| before.sent_bytes));
@@ -91,7 +93,8 @@ impl Quality {
 
     pub(super) fn describe(&self, link: &mut PeerLink) {
         self.seconds.iter().flatten().for_each(|&(sent, lost)| link.recent.add_second(sent, lost));
-        (link.total, link.probe) = (self.total, self.probe);
+        link.total = self.total;
+        link.probe = self.probe;
         link.sent_bytes = self.sent_bytes;
         link.sent_bytes_per_second =
             self.recent_bytes.iter().sum::<u64>() / self.recent_bytes.len().max(1) as u64;
@@ -121,7 +124,8 @@ mod tests {
     use super::*;
 
     fn recent(second: impl Fn(u64) -> (u64, u64, bool)) -> PacketLoss {
-        let (mut quality, mut link) = (Quality::default(), PeerLink::new(NodeId(1), String::new()));
+        let mut quality = Quality::default();
+        let mut link = PeerLink::new(NodeId(1), String::new());
         (0..60).map(second).for_each(|(sent, lost, is_down)| quality.add_second(sent, lost, is_down));
         quality.describe(&mut link);
         link.recent

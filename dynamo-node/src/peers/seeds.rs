@@ -215,7 +215,8 @@ impl Prober {
         if self.found != Some(node) || !self.last_error.is_empty() {
             tracing::info!(target: LOG_TARGET, seed = %self.seed, peer = %node, "discovered a node at a seed address");
         }
-        (self.found, self.last_error) = (Some(node), String::new());
+        self.found = Some(node);
+        self.last_error = String::new();
         self.events.send(NodeEvent::SeedDiscovered { node, address }).is_ok()
     }
 
@@ -272,7 +273,8 @@ mod tests {
 
     #[test]
     fn seed_is_probed_until_its_node_is_connected() {
-        let (one, two) = (NodeId(1), NodeId(2));
+        let one = NodeId(1);
+        let two = NodeId(2);
         let waiting = |connected: &[NodeId]| Connectivity {
             is_member: false,
             connected: connected.iter().copied().collect(),

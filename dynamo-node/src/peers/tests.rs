@@ -35,7 +35,8 @@ fn window() -> Window {
 fn endpoint(authority: &Authority, node: NodeId) -> Endpoint {
     let subject = Subject::Node { node, name: format!("node-{}", node.0).parse().unwrap() };
     let issued = authority.issue(&subject, window()).unwrap();
-    let (certificate, key) = (&issued.certificate_pem, &issued.key_pem);
+    let certificate = &issued.certificate_pem;
+    let key = &issued.key_pem;
     let credentials = Credentials::from_pem(authority.certificate_pem(), certificate, key, &Clock::system());
     let settings = Settings { queue_bytes_max: 250_000, ..Settings::default() };
     Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), settings).unwrap()
@@ -48,13 +49,14 @@ fn ping(from: NodeId, to: NodeId) -> Envelope {
 impl Pair {
     async fn new(me: NodeId, other: NodeId) -> Self {
         let authority = Authority::create(ClusterId(1), window()).unwrap();
-        let (local, remote) = (endpoint(&authority, me), endpoint(&authority, other));
+        let local = endpoint(&authority, me);
+        let remote = endpoint(&authority, other);
         let dir = tempfile::tempdir().unwrap();
         let auditor = Audit::open(dir.path(), Boot(1)).unwrap().auditor();
         let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::ONE);
         let server = Arc::new(ServerContext::new(me, "here".parse().unwrap(), dispatcher, auditor));
-        let (mut peers, mut inbox) =
-            (Peers::new([local.local_addr(); 2], local, Arc::clone(&server), &[]), inboxes.node);
+        let mut peers = Peers::new([local.local_addr(); 2], local, Arc::clone(&server), &[]);
+        let mut inbox = inboxes.node;
         peers.add_peer(other, remote.local_addr());
         peers.on_message(other, Boot(1));
         let accepted = remote.accept().await.unwrap().connection;
@@ -68,7 +70,9 @@ impl Pair {
         let local = &self.peers.endpoint;
         let (dialled, accepted) =
             tokio::join!(endpoint.dial(local.local_addr(), Plane::Peer), local.accept());
-        let (dialled, accepted, server) = (dialled.unwrap(), accepted.unwrap(), Arc::clone(&self.server));
+        let dialled = dialled.unwrap();
+        let accepted = accepted.unwrap();
+        let server = Arc::clone(&self.server);
         dialled.try_tell(wire::encode(&ping(endpoint.identity().node.unwrap(), self.peers.me))).unwrap();
         tokio::spawn(async move { peer::serve(&accepted.connection, &server).await });
         loop {
@@ -85,8 +89,8 @@ impl Pair {
     /// Sends a message as a shard would, and returns whether it arrives on the connection that the peer
     /// dialled.
     async fn sends_on(&self, incoming: &Connection) -> bool {
-        let (envelope, mut outbox) =
-            (ping(self.peers.me, self.remote.identity().node.unwrap()), Outbox::default());
+        let envelope = ping(self.peers.me, self.remote.identity().node.unwrap());
+        let mut outbox = Outbox::default();
         self.peers.enqueue(&envelope, &mut outbox);
         self.peers.flush(&mut outbox);
         tokio::select! {

@@ -113,7 +113,8 @@ impl Runtime {
         self.apply_metadata();
         self.execute_effects();
         self.lend_shards();
-        let (runtime, mut workers) = (Arc::new(RwLock::new(self)), JoinSet::new());
+        let runtime = Arc::new(RwLock::new(self));
+        let mut workers = JoinSet::new();
         for (shard, inbox) in inboxes.shards {
             workers.spawn(worker::work(Arc::clone(&runtime), shard, inbox));
         }
@@ -211,7 +212,8 @@ impl Runtime {
         if let Some(mut second) = self.recorder.roll(now) {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
-            let (percent, conflicts) = (self.node.background_percent(), self.store.status().conflicts);
+            let percent = self.node.background_percent();
+            let conflicts = self.store.status().conflicts;
             let scan = self.monitor.sibling_scan.next(conflicts, percent < 100, now.monotonic);
             let ring_version = self.node.metadata().map_or(0, |metadata| metadata.state.ring_version);
             self.archiver.run(move |state| {
@@ -311,7 +313,8 @@ impl Runtime {
         let Self { server, store, archiver, reloads, node, .. } = &*self;
         let measure = &|| self.measurements();
         let turn = Turn { server, store, archiver, reloads, measure, has_left: node.has_left() };
-        let (request, call) = (turn.dispatch(request)?, self.next_call());
+        let request = turn.dispatch(request)?;
+        let call = self.next_call();
         Some(match request {
             NodeRequest::Query(query, to) => {
                 self.queries.insert(call, to);
@@ -341,7 +344,8 @@ impl Runtime {
     }
 
     fn send_machine_to(&self, to: NodeId) {
-        let (from, boot) = (self.node.me().node, self.node.boot());
+        let from = self.node.me().node;
+        let boot = self.node.boot();
         let body = Body::Machine(Box::new(self.sent_machine.clone()));
         self.peers.send_optional(&Envelope { from, boot, to, version_id: None, is_draining: false, body });
     }
@@ -353,7 +357,8 @@ impl Runtime {
 
     /// Executes the core's effects. Store cache hits are fed straight back, until no effects remain.
     fn execute_effects(&mut self) {
-        let (mut effects, mut work) = (std::mem::take(&mut self.effects), StoreWork::default());
+        let mut effects = std::mem::take(&mut self.effects);
+        let mut work = StoreWork::default();
         while !effects.is_empty() {
             for effect in effects.drain() {
                 match effect {
@@ -431,7 +436,8 @@ impl Runtime {
 
 /// The event loop of the node's task.
 async fn serve(runtime: &RwLock<Runtime>, mut inbox: Inbox) -> StopReason {
-    let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
+    let mut batch = Vec::with_capacity(BATCH_MAX);
+    let mut alarm = Alarm::new();
     loop {
         let is_full = batch.len() >= BATCH_MAX;
         let stop_deadline = {

@@ -57,10 +57,14 @@ impl Runtime {
 
     /// Adds all measurements but those of `process::measure`, which can block.
     fn add_measurements(&self, report: &mut NodeReport) {
-        let (now, store) = (self.clocks.now(), self.store.status());
-        (report.wall_ms, report.uptime_ms) = (now.wall.0, now.monotonic.0 / 1000);
-        (report.disk_used_bytes, report.disk_free_bytes) = (store.disk_used_bytes, store.disk_free_bytes);
-        (report.compaction, report.compaction_backlog) = (store.compaction, self.store.compaction_backlog());
+        let now = self.clocks.now();
+        let store = self.store.status();
+        report.wall_ms = now.wall.0;
+        report.uptime_ms = now.monotonic.0 / 1000;
+        report.disk_used_bytes = store.disk_used_bytes;
+        report.disk_free_bytes = store.disk_free_bytes;
+        report.compaction = store.compaction;
+        report.compaction_backlog = self.store.compaction_backlog();
         for link in &mut report.peers {
             self.peers.describe(link);
             self.monitor.describe_outages(now, link);
@@ -104,11 +108,13 @@ impl Runtime {
             let report = self.measurements();
             return self.archiver.run(move |state| {
                 process::sample();
-                (state.report, state.background) = (report, None);
+                state.report = report;
+                state.background = None;
                 state.archive.complete(now.monotonic, None);
             });
         };
-        let (background, usage) = (self.node.sample_background(now, &status), self.server.usage.latest());
+        let background = self.node.sample_background(now, &status);
+        let usage = self.server.usage.latest();
         self.add_counters(&mut status);
         self.server.lifecycle.set_replica(&status);
         self.server.usage.observe(&status);
@@ -128,7 +134,9 @@ impl Runtime {
         self.archiver.run(move |state| {
             process::sample();
             observed.status.memory_bytes = process::resident_bytes();
-            (state.report, state.background, state.usage) = (observed.status.clone(), background, usage);
+            state.report = observed.status.clone();
+            state.background = background;
+            state.usage = usage;
             state.archive.complete(now.monotonic, Some(observed));
         });
     }

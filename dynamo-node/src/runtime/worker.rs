@@ -50,7 +50,8 @@ pub(crate) struct Worker {
 
 /// The event loop of a shard's task. Runs until it is aborted.
 pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: Inbox<ShardEvent>) {
-    let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
+    let mut batch = Vec::with_capacity(BATCH_MAX);
+    let mut alarm = Alarm::new();
     loop {
         tokio::select! {
             biased;
@@ -118,7 +119,8 @@ impl Worker {
 
     /// Feeds a batch of events to the shard and executes its effects. Returns the shard's next deadline.
     fn take_turn(&mut self, runtime: &Runtime, batch: &mut Vec<ShardEvent>) -> Option<Instant> {
-        let (now, dispatcher) = (runtime.clocks.now(), &runtime.server.dispatcher);
+        let now = runtime.clocks.now();
+        let dispatcher = &runtime.server.dispatcher;
         self.roll(now);
         if self.shard.as_ref()?.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
             self.handle(runtime, now, Input::Tick);

@@ -29,7 +29,8 @@ pub(super) fn split(
     let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), options, .. } = batch else { return };
     let mut read_options = Options::default();
     read_options.reads_collections = options.reads_collections;
-    let (mut replies, arrived) = (Vec::with_capacity(items.len()), Instant::now());
+    let mut replies = Vec::with_capacity(items.len());
+    let arrived = Instant::now();
     for item in items {
         let (sender, reply) = oneshot::channel();
         replies.push(reply);
@@ -52,8 +53,10 @@ pub(super) fn split(
 }
 
 async fn join(state_version: u64, replies: Vec<oneshot::Receiver<Reply>>) -> Response {
-    let (mut outcomes, mut bytes) = (Vec::with_capacity(replies.len()), 0);
-    let (mut is_draining, mut wall_ms) = (false, None);
+    let mut outcomes = Vec::with_capacity(replies.len());
+    let mut bytes = 0;
+    let mut is_draining = false;
+    let mut wall_ms = None;
     // The last item tends to end last, so this order wakes the task least often.
     for reply in replies.into_iter().rev() {
         let Ok(Reply::Client(response)) = reply.await else {
@@ -76,6 +79,7 @@ async fn join(state_version: u64, replies: Vec<oneshot::Receiver<Reply>>) -> Res
     }
     outcomes.reverse();
     let mut response = Response::new(state_version, Ok(Answer::Batch(outcomes)));
-    (response.is_draining, response.wall_ms) = (is_draining, wall_ms);
+    response.is_draining = is_draining;
+    response.wall_ms = wall_ms;
     response
 }

@@ -24,11 +24,15 @@ use crate::observe::clients::{ErrorKey, Operation};
 pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     let credential = Credential::Certificate(connection.identity().name.clone());
     let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
-    let (protocol, is_reader) = (connection.protocol(), connection.is_reader());
+    let protocol = connection.protocol();
+    let is_reader = connection.is_reader();
     let intake = if protocol.supports(Feature::RetryAfter) { Intake::Limited } else { Intake::Bulk };
-    let (mut received, mut is_open) = (Vec::new(), true);
+    let mut received = Vec::new();
+    let mut is_open = true;
     while is_open && connection.take_incoming(&mut received).await {
-        let (mut requests, arrived, mut bytes) = (Vec::with_capacity(received.len()), Instant::now(), 0);
+        let mut requests = Vec::with_capacity(received.len());
+        let arrived = Instant::now();
+        let mut bytes = 0;
         pauses::checkpoint().await;
         for incoming in received.drain(..) {
             let Some((payload, responder)) = server.expect_request(connection, incoming) else {

@@ -61,7 +61,9 @@ pub(crate) fn read(
     payload: &[u8],
 ) -> impl Iterator<Item = Result<Envelope, NotAMessage>> {
     const WHAT: &str = "envelope";
-    let (mut unread, mut header, mut bodies) = (Some(payload), None::<Header>, 0);
+    let mut unread = Some(payload);
+    let mut header = None::<Header>;
+    let mut bodies = 0;
     std::iter::from_fn(move || {
         let bytes = unread.take()?;
         bodies += 1;
@@ -73,7 +75,8 @@ pub(crate) fn read(
             Some(header) => decode_first(protocol, WHAT, bytes).map(|(body, rest)| (header.with(body), rest)),
         };
         Some(decoded.map(|(envelope, rest)| {
-            (header, unread) = (Some(Header::of(&envelope)), Some(rest).filter(|rest| !rest.is_empty()));
+            header = Some(Header::of(&envelope));
+            unread = Some(rest).filter(|rest| !rest.is_empty());
             envelope
         }))
     })

@@ -111,9 +111,11 @@ mod tests {
 
     #[test]
     fn rejects_wrong_sender_or_recipient() {
-        let (caller, me) = (NodeId(1), NodeId(2));
+        let caller = NodeId(1);
+        let me = NodeId(2);
         let check = |from, to| {
-            let (boot, body) = (Boot(1), Body::Ping);
+            let boot = Boot(1);
+            let body = Body::Ping;
             check_addressing(
                 &Envelope { from, boot, to, version_id: None, is_draining: false, body },
                 caller,

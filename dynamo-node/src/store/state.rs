@@ -195,7 +195,8 @@ impl StoreState {
 
     /// Why hints are refused, if they are at their limit.
     pub(super) fn hint_refusal(&self) -> Option<String> {
-        let (kept, max) = (self.counters.hint_bytes(), self.config.hint_bytes_max);
+        let kept = self.counters.hint_bytes();
+        let max = self.config.hint_bytes_max;
         (kept >= max).then(|| format!("hint storage is full ({kept} bytes of hints, limit {max})"))
     }
 

@@ -66,8 +66,8 @@ impl Roles {
         let owners: BTreeSet<NodeId> = map.replicas[0].iter().copied().collect();
         let (owners, others): (Vec<usize>, Vec<usize>) =
             (1..=5).partition(|n| owners.contains(&fixture.id_of(*n)));
-        let ([absent, one, other], [hint_holder, bystander]) =
-            (owners[..].try_into().unwrap(), others[..].try_into().unwrap());
+        let [absent, one, other] = owners[..].try_into().unwrap();
+        let [hint_holder, bystander] = others[..].try_into().unwrap();
         Self { absent, present: [one, other], hint_holder, bystander }
     }
 

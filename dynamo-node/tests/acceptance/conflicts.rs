@@ -122,7 +122,8 @@ fn partitioned_writes_become_siblings_with_cause_split() {
 
 impl Fixture {
     fn put(&self, key: &str, value: &str, options: &PutOptions) -> Result<Written, ClientError> {
-        let (key, value) = (Key::new(key.to_owned()).unwrap(), Value::from(value.to_owned()));
+        let key = Key::new(key.to_owned()).unwrap();
+        let value = Value::from(value.to_owned());
         self.runtime.block_on(self.client.put(&self.bucket, &key, value, options))
     }
 

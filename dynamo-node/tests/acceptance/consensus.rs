@@ -86,7 +86,8 @@ fn changes_fail_without_a_majority_and_work_after_recovery() {
 fn forced_removal_recovers_from_a_lost_majority() {
     let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "64"]);
     let before = fixture.write("before", 60);
-    let (lost, back) = ([1, 2], 3);
+    let lost = [1, 2];
+    let back = 3;
     for n in [1, 2, 3] {
         fixture.cluster.kill9(n);
     }

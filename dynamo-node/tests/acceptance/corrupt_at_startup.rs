@@ -101,7 +101,8 @@ fn node_recovers_from_corrupt_store_files() {
 fn every_file_is_corrupted_for_many_seeds() {
     let seeds = std::env::var(SEEDS).unwrap_or_else(|_| "1 1".to_owned());
     let (first, count) = seeds.split_once(' ').expect("two numbers");
-    let (first, count): (u64, u64) = (first.parse().unwrap(), count.parse().unwrap());
+    let first: u64 = first.parse().unwrap();
+    let count: u64 = count.parse().unwrap();
     for seed in first..first + count {
         let mut scenario = Scenario::set();
         for (number, file) in (1..).zip(files(&scenario.data())) {

@@ -56,7 +56,8 @@ impl Dataset {
     /// Writes all entries.
     pub(crate) async fn write(&self, client: &Client, bucket: &Name) {
         self.each(|key, value| {
-            let (client, bucket) = (client.clone(), bucket.clone());
+            let client = client.clone();
+            let bucket = bucket.clone();
             async move {
                 let put = put(&client, &bucket, &key, &value).await;
                 put.unwrap_or_else(|error| panic!("put {key}: {}", describe_error(&error)));
@@ -68,7 +69,8 @@ impl Dataset {
     /// Asserts that a client reads every value.
     pub(crate) async fn read_back(&self, client: &Client, bucket: &Name) {
         self.each(|key, value| {
-            let (client, bucket) = (client.clone(), bucket.clone());
+            let client = client.clone();
+            let bucket = bucket.clone();
             async move {
                 let got = get(&client, &bucket, &key).await;
                 let got = got.unwrap_or_else(|error| panic!("get {key}: {}", describe_error(&error)));
@@ -111,7 +113,9 @@ impl Dataset {
     /// Reads every key and overwrites it with that context.
     pub(crate) async fn replace(&self, client: &Client, bucket: &Name) {
         self.each(|key, value| {
-            let (client, bucket, key) = (client.clone(), bucket.clone(), Key::new(key).unwrap());
+            let client = client.clone();
+            let bucket = bucket.clone();
+            let key = Key::new(key).unwrap();
             async move {
                 let got = client.get(&bucket, &key, &GetOptions::default()).await.unwrap();
                 let options = PutOptions { context: Some(got.context), ..PutOptions::default() };
@@ -124,7 +128,9 @@ impl Dataset {
     /// Reads every key and deletes it with that context.
     pub(crate) async fn delete(&self, client: &Client, bucket: &Name) {
         self.each(|key, _| {
-            let (client, bucket, key) = (client.clone(), bucket.clone(), Key::new(key).unwrap());
+            let client = client.clone();
+            let bucket = bucket.clone();
+            let key = Key::new(key).unwrap();
             async move {
                 let got = client.get(&bucket, &key, &GetOptions::default()).await.unwrap();
                 let options = DeleteOptions { context: Some(got.context), ..DeleteOptions::default() };
@@ -152,7 +158,8 @@ impl Dataset {
     /// Asserts that a client finds none of the keys.
     pub(crate) async fn assert_absent(&self, client: &Client, bucket: &Name) {
         self.each(|key, _| {
-            let (client, bucket) = (client.clone(), bucket.clone());
+            let client = client.clone();
+            let bucket = bucket.clone();
             async move {
                 assert_eq!(get(&client, &bucket, &key).await.unwrap(), Vec::<String>::new(), "{key} is back");
             }
@@ -206,7 +213,8 @@ impl Dataset {
 
 /// Writes a key without a context.
 pub(crate) async fn put(client: &Client, bucket: &Name, key: &str, value: &str) -> Result<(), ClientError> {
-    let (key, value) = (Key::new(key.to_owned()).unwrap(), Value::from(value.to_owned()));
+    let key = Key::new(key.to_owned()).unwrap();
+    let value = Value::from(value.to_owned());
     client.put(bucket, &key, value, &PutOptions::default()).await.map(|_| ())
 }
 

@@ -140,7 +140,8 @@ fn restored_backup_does_not_resurrect_deleted_keys() {
     // Peers ignore the node's stale incarnation at first. Its reads may fail, but must not be wrong.
     fixture.runtime.block_on(gone.assert_absent(&fixture.client, &fixture.bucket));
     fixture.read_back(&dataset);
-    let (node_client, mut last) = (fixture.node_client(3), Ok(()));
+    let node_client = fixture.node_client(3);
+    let mut last = Ok(());
     let has_answered = await_until(LONG_TIMEOUT, || {
         last = fixture.runtime.block_on(gone.try_assert_absent_at(&node_client, 2));
         last.is_ok()

@@ -206,7 +206,8 @@ impl Fixture {
 
     /// Looks up a node's id by its address in the cluster map.
     pub(crate) fn id_of(&self, n: usize) -> NodeId {
-        let (map, address) = (self.client.map(), self.cluster.addresses()[n - 1]);
+        let map = self.client.map();
+        let address = self.cluster.addresses()[n - 1];
         let member = map.members.iter().find(|(_, member)| member.address == address);
         *member.unwrap().0
     }

@@ -15,8 +15,10 @@ const KEYS: usize = 60;
 #[test]
 fn former_members_cannot_serve_or_rejoin() {
     let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "64"]);
-    let (kept, deleted) = (fixture.write("kept", KEYS), fixture.write("deleted", KEYS));
-    let (leaver, lost) = (4, 5);
+    let kept = fixture.write("kept", KEYS);
+    let deleted = fixture.write("deleted", KEYS);
+    let leaver = 4;
+    let lost = 5;
 
     fixture.apply_change(&["leave", &Fixture::name(leaver)]);
     fixture.await_departed(leaver);

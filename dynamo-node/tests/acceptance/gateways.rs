@@ -41,7 +41,8 @@ impl Gateway {
     }
 
     fn request(self, method: &str, path: &str, headers: &str, body: &str) -> Outcome<String> {
-        let (host, length) = (self.http, body.len());
+        let host = self.http;
+        let length = body.len();
         let head = format!("{method} {path} HTTP/1.0\r\n{headers}Host: {host}");
         let mut response = String::new();
         send(host, &format!("{head}\r\nContent-Length: {length}\r\n\r\n{body}"))?

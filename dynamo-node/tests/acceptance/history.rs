@@ -124,7 +124,8 @@ struct Graph {
 impl Graph {
     /// Whether a value or one of its descendants is in the set, or was deleted.
     fn covers(&self, words: &BTreeSet<Word>, word: &Word) -> bool {
-        let (mut seen, mut left) = (BTreeSet::new(), vec![word]);
+        let mut seen = BTreeSet::new();
+        let mut left = vec![word];
         while let Some(word) = left.pop() {
             if words.contains(word) {
                 return true;
@@ -142,7 +143,8 @@ impl Graph {
 
     /// These values and all their ancestors.
     fn past(&self, words: &BTreeSet<Word>) -> BTreeSet<Word> {
-        let (mut past, mut left) = (BTreeSet::new(), words.iter().collect::<Vec<_>>());
+        let mut past = BTreeSet::new();
+        let mut left = words.iter().collect::<Vec<_>>();
         while let Some(word) = left.pop() {
             if past.insert(word.clone()) {
                 left.extend(self.supersedes.get(word).into_iter().flatten());
@@ -184,7 +186,8 @@ fn checker_detects_lost_and_resurrected_values() {
         words: words(seen),
         own: Some(history.writes[own].clone()),
     };
-    let (good, behind) = ([read_op(1, &["c"]), read_op(1, &["d"])], [read_op(1, &["a"]), read_op(3, &["b"])]);
+    let good = [read_op(1, &["c"]), read_op(1, &["d"])];
+    let behind = [read_op(1, &["a"]), read_op(3, &["b"])];
     let with = |reads: &[ReadOp]| {
         let mut history = history.clone();
         history.reads = reads.to_vec();

@@ -75,7 +75,9 @@ impl Fixture {
 
     /// A node's quarantined keys and their values.
     pub(crate) fn quarantined_at(&self, n: usize) -> BTreeMap<String, Vec<String>> {
-        let (address, mut all, mut after) = (self.cluster.addresses()[n - 1], BTreeMap::new(), None);
+        let address = self.cluster.addresses()[n - 1];
+        let mut all = BTreeMap::new();
+        let mut after = None;
         loop {
             let page = self.runtime.block_on(self.observer.quarantine(address, after, PAGE_MAX)).unwrap();
             for record in page.records {

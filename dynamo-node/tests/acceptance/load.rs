@@ -130,7 +130,8 @@ impl Work {
     }
 
     async fn put_own(&self, client: usize, n: usize) {
-        let (key, value) = (format!("client-{client}-{n}"), format!("what client {client} put under {n}"));
+        let key = format!("client-{client}-{n}");
+        let value = format!("what client {client} put under {n}");
         match put(&self.client, &self.bucket, &key, &value).await {
             Ok(()) => self.report().dataset.insert(key, value),
             Err(error) => self.failed("put", &key, &error),

@@ -32,7 +32,8 @@ impl NodeClient {
 
     /// Reads a key's values.
     pub(crate) async fn get(&self, key: &str, r: u8, strict: bool) -> Result<Vec<String>, Failure> {
-        let (bucket, key) = (self.bucket, Key::new(key.to_owned()).unwrap());
+        let bucket = self.bucket;
+        let key = Key::new(key.to_owned()).unwrap();
         let get = Get { bucket, key, r: Some(r), strict: Some(strict) };
         match self.ask(Verb::Get(get)).await? {
             Answer::Got(got) => Ok(values(got)),

@@ -37,7 +37,8 @@ fn joins_and_leaves_survive_a_crash_in_each_transfer() {
     // The rebalance coordinator must not be one of the leavers.
     let rebalance_coordinator = fixture.rebalance_coordinator();
     let leavers: Vec<usize> = fixture.members().into_iter().filter(|n| *n != rebalance_coordinator).collect();
-    let (old, new) = (leavers[0], leavers[leavers.len() - 1]);
+    let old = leavers[0];
+    let new = leavers[leavers.len() - 1];
     change(&mut fixture, &shoppers, &["leave", &Fixture::name(old)], |_| old, DuringOutage::Stalls);
     change(
         &mut fixture,

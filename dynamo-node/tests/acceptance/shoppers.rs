@@ -90,7 +90,8 @@ impl Shoppers {
         self.work.is_over.store(true, Relaxed);
         fixture.runtime.block_on(self.clients.join_all());
         self.work.timeline.print();
-        let (history, errors) = (lock(&self.work.history).clone(), lock(&self.work.errors).clone());
+        let history = lock(&self.work.history).clone();
+        let errors = lock(&self.work.errors).clone();
         let violations = history.stale_reads();
         assert!(errors.is_empty() && violations.is_empty(), "{:#?}", (&errors, &violations));
         let (written, deleted, read) = history.count();
@@ -165,7 +166,9 @@ impl Shopper {
         supersedes: BTreeSet<Word>,
         context: Context,
     ) -> Result<(), ClientError> {
-        let (bucket, name, context) = (&self.work.bucket, name(key), Some(context));
+        let bucket = &self.work.bucket;
+        let name = name(key);
+        let context = Some(context);
         let done = if let Some(word) = &word {
             let options = PutOptions { context, ..PutOptions::default() };
             self.client.put(bucket, &name, Value::from(word.clone()), &options).await

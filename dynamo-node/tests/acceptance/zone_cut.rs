@@ -33,7 +33,8 @@ fn zone_partition_loses_no_writes_and_other_zones_serve() {
     for (zone, [one, other]) in ZONES.into_iter().rev() {
         fixture.cluster.place_clients(zone);
         let quic = Interface::Quic(fixture.new_client(), fixture.runtime.handle().clone());
-        let (http, redis) = (Gateway::of(&fixture, one), Gateway::of(&fixture, other));
+        let http = Gateway::of(&fixture, one);
+        let redis = Gateway::of(&fixture, other);
         users
             .extend([quic, Interface::Http(http), Interface::Redis(redis)].map(|way| User::start(zone, way)));
     }
@@ -126,12 +127,15 @@ struct Shared {
 
 impl User {
     fn start(zone: &'static str, interface: Interface) -> Self {
-        let (name, bucket) = (format!("{}-in-{zone}", interface.name()), interface.bucket());
+        let name = format!("{}-in-{zone}", interface.name());
+        let bucket = interface.bucket();
         let shared = Arc::new(Shared::default());
-        let (prefix, own) = (name.clone(), Arc::clone(&shared));
+        let prefix = name.clone();
+        let own = Arc::clone(&shared);
         let thread = thread::spawn(move || {
             for number in (0u64..).take_while(|_| !own.is_over.load(Relaxed)) {
-                let (key, value) = (format!("{prefix}-{number}"), format!("value-{number}"));
+                let key = format!("{prefix}-{number}");
+                let value = format!("value-{number}");
                 if let Err(error) = own.write_and_read(&interface, &key, &value) {
                     own.failures.lock().unwrap().push(format!("{key}: {error}"));
                 }

@@ -157,7 +157,9 @@ fn settings(source: &str, name: &str) -> (Vec<String>, Vec<Setting>) {
         lines[..at].iter().rev().take_while(|line| line.starts_with("///") || line.starts_with("#["));
     let mut above: Vec<&str> = before.copied().filter(|line| line.starts_with("///")).collect();
     above.reverse();
-    let (mut fields, mut docs, mut is_skipped) = (Vec::new(), Vec::new(), false);
+    let mut fields = Vec::new();
+    let mut docs = Vec::new();
+    let mut is_skipped = false;
     for line in lines[at + 1..].iter().take_while(|line| **line != "}") {
         if line.starts_with("///") {
             docs.push(*line);

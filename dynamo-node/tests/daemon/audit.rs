@@ -114,7 +114,8 @@ async fn operators_can_page_through_the_log_but_clients_cannot() {
     };
     assert_eq!(page(0).await.len(), 1, "also of a node that waits");
     fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let (first, second) = (page(0).await, page(2).await);
+    let first = page(0).await;
+    let second = page(2).await;
     let numbers: Vec<_> = first.iter().chain(&second).map(|line| line.sequence).collect();
     assert_eq!(numbers, [1, 2, 3]);
     let mut chain = Chain::default();

@@ -21,7 +21,8 @@ use tokio::time::Instant;
 async fn malformed_requests_are_rejected_and_counted() {
     let fixture = Fixture::new();
     let _one = fixture.start_single_node().await;
-    let (client, observer) = (fixture.client(1).await, fixture.observer(1).await);
+    let client = fixture.client(1).await;
+    let observer = fixture.observer(1).await;
     for garbage in [&b""[..], b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", &[0x7f; 4096]] {
         let deadline = Instant::now() + crate::fixture::TIMEOUT;
         let answer = client.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();

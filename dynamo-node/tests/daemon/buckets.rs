@@ -23,7 +23,8 @@ async fn admin(fixture: &Fixture, n: u8) -> Caller {
 }
 
 async fn create_bucket(fixture: &Fixture, bucket: &str, patch: BucketConfigPatch) -> BucketId {
-    let (name, expects) = (name(bucket), BucketExpects::Absent);
+    let name = name(bucket);
+    let expects = BucketExpects::Absent;
     let request = Command::ConfigureBucket { name, expects, patch: Box::new(patch) };
     match admin(fixture, 1).await.command(&request).await {
         Ok(Done::BucketSet { id, is_new: true, .. }) => id,

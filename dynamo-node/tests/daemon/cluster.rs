@@ -11,13 +11,16 @@ use crate::fixture::{Fixture, put, request};
 #[tokio::test(flavor = "multi_thread")]
 async fn three_nodes_bootstrap_and_replicate() {
     let fixture = Fixture::new();
-    let (one, two, three) = (fixture.start(1).await, fixture.start(2).await, fixture.start(3).await);
+    let one = fixture.start(1).await;
+    let two = fixture.start(2).await;
+    let three = fixture.start(3).await;
     let waiting = fixture.observer(2).await.whoami().await;
     assert_eq!((waiting.name.as_str(), waiting.state_version), ("node-2", None));
     assert_eq!(waiting.program, env!("CARGO_PKG_VERSION"));
     assert_eq!(fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await, Ok(Done::Initialised { version: 1 }));
 
-    let (first, second) = (fixture.client(1).await, fixture.client(2).await);
+    let first = fixture.client(1).await;
+    let second = fixture.client(2).await;
     let bucket = first.bucket().await;
     let written = first.put(bucket, "cart", Some("apples"), None).await.unwrap();
     assert_eq!((written.siblings, written.fallbacks), (1, 0));
@@ -41,7 +44,8 @@ async fn concurrent_writes_become_siblings() {
     let fixture = Fixture::new();
     let _nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
     fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let (first, second) = (fixture.client(1).await, fixture.client(2).await);
+    let first = fixture.client(1).await;
+    let second = fixture.client(2).await;
     let bucket = first.bucket().await;
     first.put(bucket, "cart", Some("apples"), None).await.unwrap();
     let written = second.put(bucket, "cart", Some("pears"), None).await.unwrap();
@@ -62,7 +66,8 @@ async fn returning_node_receives_its_hints() {
     fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
-    let (first, second) = (fixture.observer(1).await, fixture.observer(2).await);
+    let first = fixture.observer(1).await;
+    let second = fixture.observer(2).await;
 
     drop(three);
     for n in 0..20 {

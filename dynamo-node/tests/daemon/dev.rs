@@ -87,7 +87,9 @@ impl ExtraNode {
         else {
             panic!("{line}");
         };
-        let (profile, node, address) = (profile.to_owned(), node.to_owned(), address.parse().unwrap());
+        let profile = profile.to_owned();
+        let node = node.to_owned();
+        let address = address.parse().unwrap();
         Self { dev, stdout_lines, profile, node, address }
     }
 
@@ -158,7 +160,8 @@ fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
     assert!(await_until(TIMEOUT, || user.is_caught_up(&cluster, 3)), "{}", cluster.log(3));
 
     let pids = [1, 2, 3].map(|n| cluster.pid(n));
-    let (addresses, nodes) = (cluster.addresses().to_vec(), [1, 2, 3].map(|n| cluster.node(n)));
+    let addresses = cluster.addresses().to_vec();
+    let nodes = [1, 2, 3].map(|n| cluster.node(n));
     cluster.stop().expect_code(0);
     assert!(
         pids.iter().all(|pid| !is_alive(*pid)),
@@ -247,7 +250,8 @@ fn orphaned_nodes_are_stopped_by_the_next_run() {
 fn startup_failure_shows_the_nodes_error() {
     let lab = Lab::on_disk();
     let cluster = lab.dev(&["--nodes", "2"]);
-    let (address, file) = (cluster.addresses()[1], cluster.node(2).join("node.toml"));
+    let address = cluster.addresses()[1];
+    let file = cluster.node(2).join("node.toml");
     cluster.stop().expect_code(0);
 
     let taken = UdpSocket::bind(address).unwrap();
@@ -307,7 +311,9 @@ fn extra_nodes_start_stop_and_resume_independently() {
     let cluster = lab.dev(&["--nodes", "2", "--partitions", "16"]);
     let user = User::of(&lab, &cluster);
     let three = ExtraNode::start(&lab, &["--zone", "b"]);
-    let (node, address, id) = (three.node.clone(), three.address, three.id(&user));
+    let node = three.node.clone();
+    let address = three.address;
+    let id = three.id(&user);
     assert_eq!((node.as_str(), three.profile.as_str()), ("node-3", "dev"));
     let file = fs::read_to_string(cluster.node(3).join("node.toml")).unwrap();
     let seeds: Vec<_> = cluster.addresses().iter().map(|address| format!("\"{address}\"")).collect();

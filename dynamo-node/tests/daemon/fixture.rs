@@ -468,6 +468,9 @@ pub(crate) fn get(bucket: BucketId, of: &str) -> Verb {
 
 pub(crate) fn put(bucket: BucketId, of: &str, value: Option<&str>, context: Option<Context>) -> Put {
     let value = value.map(|text| Value::from(text.as_bytes().to_vec()));
-    let (w, strict, durability, time_to_live_ms) = (None, None, None, None);
+    let w = None;
+    let strict = None;
+    let durability = None;
+    let time_to_live_ms = None;
     Put { bucket, key: key(of), value, context, w, strict, durability, time_to_live_ms }
 }

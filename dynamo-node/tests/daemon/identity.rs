@@ -64,7 +64,8 @@ async fn wrong_sender_or_recipient_closes_the_connection() {
     let _one = fixture.start_single_node().await;
     let observer = fixture.observer(1).await;
     let envelope = |from, to| {
-        let (from, to) = (NodeId(from), NodeId(to));
+        let from = NodeId(from);
+        let to = NodeId(to);
         Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body: Body::Ping }
     };
     let wrong =

@@ -51,7 +51,8 @@ async fn no_interface_runs_input_that_waited_through_a_pause() {
 
     let line = "{\"key\": \"bulk\", \"value\": \"1\"}\n";
     let script = "EVAL \"redis.call('set', KEYS[1], 1)\" 1 script\r\n";
-    let (read, write) = (http("GET", "keys/http", 0, ""), http("PUT", "keys/http", 1, "1"));
+    let read = http("GET", "keys/http", 0, "");
+    let write = http("PUT", "keys/http", 1, "1");
     let established = [
         (open(&fixture, REDIS, "PING\r\n").await, "SET redis 1\r\n"),
         (open(&fixture, REDIS, "MULTI\r\nSET multi 1\r\n").await, "EXEC\r\n"),
@@ -97,7 +98,8 @@ async fn no_interface_runs_input_that_waited_through_a_pause() {
         _ = timeout(TIMEOUT, stream.read_to_end(&mut Vec::new())).await.unwrap();
     }
 
-    let (client, mut written) = (fixture.client(1).await, Vec::new());
+    let client = fixture.client(1).await;
+    let mut written = Vec::new();
     for key in "redis multi script pipeline redis-backlog http bulk http-backlog native batch".split(' ') {
         written.extend(client.get(bucket, key).await.unwrap().siblings.first().map(|_| key));
     }

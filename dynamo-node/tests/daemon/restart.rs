@@ -24,7 +24,8 @@ async fn acknowledged_writes_survive_kill_9() {
         let acked = Arc::new(Mutex::new(Vec::new()));
         let mut writers = JoinSet::new();
         for writer in 0..WRITERS {
-            let (client, acked) = (fixture.client(1).await, Arc::clone(&acked));
+            let client = fixture.client(1).await;
+            let acked = Arc::clone(&acked);
             writers.spawn(async move {
                 for n in 0.. {
                     let key = format!("round-{round}-writer-{writer}-{n}");
@@ -136,7 +137,8 @@ async fn file_descriptor_exhaustion_is_not_reported_as_corruption() {
     let mut node = fixture.spawn(1);
     fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let client = fixture.client(1).await;
-    let (bucket, value) = (client.bucket().await, "x".repeat(40_000));
+    let bucket = client.bucket().await;
+    let value = "x".repeat(40_000);
     // Too few tables for a compaction. If one failed first, the node would refuse writes instead of exiting.
     let keys = ["milk", "eggs"];
     for key in keys {

@@ -33,7 +33,8 @@ async fn waiting_node_connects_to_seeds_when_they_start() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn foreign_seed_is_logged_once() {
-    let (fixture, elsewhere) = (Fixture::new(), Fixture::new());
+    let fixture = Fixture::new();
+    let elsewhere = Fixture::new();
     let _theirs = elsewhere.start_single_node().await;
     fixture.configure(2, &seeds(&[(&elsewhere, 1)]));
     let _two = fixture.spawn(2);
@@ -48,7 +49,8 @@ async fn foreign_seed_is_logged_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn member_finds_moved_peers_through_a_seed() {
     let fixture = Fixture::new();
-    let (one, two) = (fixture.start(1).await, fixture.start(2).await);
+    let one = fixture.start(1).await;
+    let two = fixture.start(2).await;
     fixture.bootstrap(&[1, 2], Quorum::new(2, 1, 1).unwrap()).await.unwrap();
     one.stop().await.unwrap();
     two.stop().await.unwrap();

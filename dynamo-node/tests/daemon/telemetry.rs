@@ -120,7 +120,8 @@ async fn samples_are_sequential_and_include_node_state() {
     follower.until("node 2 is missed", |samples| samples.last().is_some_and(is_missed)).await;
     let steps = follower.samples.windows(2);
     for step in steps {
-        let (before, after) = (&step[0], &step[1]);
+        let before = &step[0];
+        let after = &step[1];
         assert_eq!(before.sequence + 1 + after.gap_seconds, after.sequence);
     }
 }
@@ -150,7 +151,8 @@ async fn paused_process_leaves_a_gap() {
     let gap = |sample: &Sample| sample.gap_seconds >= 2;
     follower.until("seconds after a gap", |samples| samples.iter().any(gap)).await;
     let place = follower.samples.iter().position(gap).unwrap();
-    let (before, after) = (&follower.samples[place - 1], &follower.samples[place]);
+    let before = &follower.samples[place - 1];
+    let after = &follower.samples[place];
     assert_eq!(after.sequence - before.sequence, after.gap_seconds + 1);
     assert!(before.late_us >= 2_000_000, "{before:?}");
 }

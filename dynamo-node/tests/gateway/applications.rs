@@ -41,7 +41,8 @@ fn the_carts_of_the_manual_lose_nothing() {
     assert_eq!(lab.ctl(&["get", "names"]).text(), r#"["bread","eggs","jam","milk"]"#);
 
     for seed in 0..20 {
-        let (key, siblings) = (format!("seed:{seed}"), Values::new(seed).conflict().siblings);
+        let key = format!("seed:{seed}");
+        let siblings = Values::new(seed).conflict().siblings;
         siblings.iter().for_each(|value| _ = lab.ctl_with_stdin(&["put", &key, "-"], value).expect_code(0));
         for (language, program) in programs {
             assert_ne!(run(language, program, &key).code, 0, "{language} merged {key}");

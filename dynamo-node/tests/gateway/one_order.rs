@@ -65,7 +65,9 @@ fn under_load(
     [ids, meter]: &[String; 2],
     maintain: impl FnOnce(&mut Cluster),
 ) -> Result<(), String> {
-    let (draw, add, collect) = (format!("INCR {ids}"), format!("INCR {meter}"), format!("GETSET {meter} 0"));
+    let draw = format!("INCR {ids}");
+    let add = format!("INCR {meter}");
+    let collect = format!("GETSET {meter} 0");
     let work = [(1, &collect), (1, &add), (2, &add), (1, &draw), (2, &draw), (1, &draw), (2, &draw)];
     let clients = work.map(|(node, command)| (Client::connect(cluster, node), command));
     Client::connect(cluster, 1).ask(&collect)?;
@@ -86,8 +88,8 @@ fn under_load(
         threads.map(|thread| thread.join().unwrap())
     });
     let collected = collected?.iter().sum::<usize>() + Client::connect(cluster, 1).ask(&collect)?;
-    let (added, drawn) =
-        (added_1?.len() + added_2?.len(), drawn.into_iter().collect::<Result<Vec<_>, _>>()?.concat());
+    let added = added_1?.len() + added_2?.len();
+    let drawn = drawn.into_iter().collect::<Result<Vec<_>, _>>()?.concat();
     let repeated = drawn.len() - BTreeSet::from_iter(&drawn).len();
     (repeated == 0 && collected == added).then_some(()).ok_or_else(|| {
         format!(

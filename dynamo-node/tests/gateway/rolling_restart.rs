@@ -87,7 +87,8 @@ fn nodes_restart_and_leave_behind_the_haproxy_of_the_manual_without_an_exception
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     assert_eq!(ask(&mut connect(&cluster.gateway(1, "redis")), "SET first 1"), "+OK");
     let token = lab.ctl(&["token", "issue", "shop"]).expect_code(0);
-    let (network, ca) = (own_network(), lab.path().join("gateway.pem"));
+    let network = own_network();
+    let ca = lab.path().join("gateway.pem");
     let host = format!("{network}.10");
     let tls = certificate(&lab, ECDSA, &host);
     for node in 1..=4 {

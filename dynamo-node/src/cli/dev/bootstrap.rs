@@ -141,7 +141,8 @@ pub(super) async fn statuses(profile: &Profile, addresses: &[SocketAddr]) -> BTr
 fn not_ready_reason(status: &NodeReport, ours: &BTreeSet<NodeId>) -> Option<String> {
     // Ring changes are refused until the members see each other as up.
     let is_not_up = |peer: &&PeerLink| ours.contains(&peer.node) && peer.liveness != Liveness::Up;
-    let (owned, compared) = (status.partitions_owned, status.partitions_compared);
+    let owned = status.partitions_owned;
+    let compared = status.partitions_compared;
     match status.whoami.state_version {
         None => Some("has not received the cluster metadata yet".to_owned()),
         Some(_) if compared < owned => Some(format!("has caught up on {compared} of {owned} partitions")),

@@ -43,7 +43,8 @@ fn authority(pair: &Pair) -> Result<Authority, DevError> {
     if is_complete(pair) {
         return Ok(Authority::read(&pair.cert, &pair.key)?);
     }
-    let (high, low) = (getrandom::u64().map_err(no_randomness)?, getrandom::u64().map_err(no_randomness)?);
+    let high = getrandom::u64().map_err(no_randomness)?;
+    let low = getrandom::u64().map_err(no_randomness)?;
     let cluster = ClusterId((u128::from(high) << 64) | u128::from(low));
     let authority = Authority::create(cluster, window())?;
     authority.write(&pair.cert, &pair.key)?;

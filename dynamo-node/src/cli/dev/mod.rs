@@ -109,7 +109,8 @@ impl Dev {
         manifest.write(&layout)?;
         certificates::create_missing(&layout, manifest.nodes())?;
         for (number, address) in (1..).zip(manifest.addresses()) {
-            let (zone, is_relayed) = (manifest.zone_of(number), manifest.zones.is_some());
+            let zone = manifest.zone_of(number);
+            let is_relayed = manifest.zones.is_some();
             let options = NodeOptions { seeds: Vec::new(), zone, is_relayed };
             node_file::write_missing(&layout, &layout.node(number), address, options)?;
         }

@@ -95,7 +95,8 @@ pub(super) struct Added<'a> {
 impl Added<'_> {
     /// A machine-readable `ready` line, followed by the next commands to paste.
     fn text(&self) -> String {
-        let (name, ctl) = (self.node.name(), tool(self.program, "dynamo-ctl", self.layout, self.is_current));
+        let name = self.node.name();
+        let ctl = tool(self.program, "dynamo-ctl", self.layout, self.is_current);
         let mut lines = vec![format!("ready {} {name} {}", self.layout.profile, self.address), String::new()];
         if self.is_member {
             lines.push(format!("{name} is a member and is back in service. In another terminal:"));

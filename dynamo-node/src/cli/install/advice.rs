@@ -34,7 +34,8 @@ pub(super) fn for_bundle(
     else {
         return fatal;
     };
-    let (dir, name) = (dir.display(), &offered.name);
+    let dir = dir.display();
+    let name = &offered.name;
     let owner =
         installed.filter(|own| own.node.is_some_and(|id| id.to_string() == found)).map(|own| &own.name);
     let reuse = format!(

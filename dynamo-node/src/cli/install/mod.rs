@@ -40,7 +40,8 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
     })?;
     let config = Config::parse_with(&text, &args.config, None, environment)?;
     let Chosen { ca, replacement, credentials } = choose(&bundle, &config.tls)?;
-    let (identity, is_running) = (credentials.identity().clone(), store::holder(&config.data_dir).is_some());
+    let identity = credentials.identity().clone();
+    let is_running = store::holder(&config.data_dir).is_some();
     let node = identity
         .node
         .ok_or_else(|| bad_bundle(&format!("its certificate is for {identity}, not for a node")))?;

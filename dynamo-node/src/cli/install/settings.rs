@@ -81,8 +81,9 @@ mod tests {
 
     fn install(text: &str, address: &str, redis_port: Option<u16>) -> (String, Config) {
         let (ca, certificate, key) = Default::default();
-        let (address, zone, seeds) =
-            (address.to_owned(), "rack-1".parse().unwrap(), vec!["192.0.2.2:7400".to_owned()]);
+        let address = address.to_owned();
+        let zone = "rack-1".parse().unwrap();
+        let seeds = vec!["192.0.2.2:7400".to_owned()];
         let bundle = NodeBundle { address, zone, seeds, http_port: None, redis_port, ca, certificate, key };
         let text = updated(text, &bundle, "/data").unwrap();
         assert_eq!(updated(&text, &bundle, "/other").unwrap(), text, "repeating it changes nothing");

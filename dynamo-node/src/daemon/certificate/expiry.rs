@@ -71,7 +71,8 @@ impl Expiring for Identity {
     }
 
     fn log(&self, validity: Validity, now: u64) {
-        let (days, serial) = (self.not_after.saturating_sub(now) / 86_400, &self.serial);
+        let days = self.not_after.saturating_sub(now) / 86_400;
+        let serial = &self.serial;
         match validity {
             Validity::Valid => {
                 tracing::info!(target: LOG_TARGET, days, serial, "the node certificate is valid");
@@ -94,7 +95,8 @@ impl Expiring for Identity {
 pub(crate) async fn watch(mut certificates: watch::Receiver<impl Expiring>, clock: Clock) {
     let mut logged = None;
     loop {
-        let (certificate, now) = (certificates.borrow_and_update().clone(), clock.now());
+        let certificate = certificates.borrow_and_update().clone();
+        let now = clock.now();
         let validity = Validity::of(certificate.period(), now);
         if logged != Some(validity) {
             certificate.log(validity, now);
@@ -117,7 +119,8 @@ mod tests {
 
     #[test]
     fn validity_changes_as_expiry_approaches() {
-        let (begin, day_s) = (Clock::system().now(), 86_400);
+        let begin = Clock::system().now();
+        let day_s = 86_400;
         let window = Window::days_from(begin, 30);
         let subject = Subject::Node { node: NodeId(1), name: "node-1".parse().unwrap() };
         let authority = Authority::create(ClusterId(1), window).unwrap();

@@ -37,7 +37,8 @@ fn boot_of(data_dir: &Path) -> Option<String> {
 
 /// Fails if the data directory is not where the node's data belongs.
 pub(crate) fn check(config: &Config) -> Result<(), FatalError> {
-    let (mounts, data_dir) = (Mounts::read(), real_path(&config.data_dir));
+    let mounts = Mounts::read();
+    let data_dir = real_path(&config.data_dir);
     let is_private = |(_, within): (_, PathBuf)| within.to_string_lossy().contains("/systemd-private-");
     if is_service() && mounts.locate(&data_dir).is_some_and(is_private) {
         let cause = format!("systemd deletes the service's {} whenever it stops", data_dir.display());
@@ -58,7 +59,8 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
     if !mounts.is_known() {
         return None;
     }
-    let (path, data_dir) = (record_path(config), real_path(&config.data_dir));
+    let path = record_path(config);
+    let data_dir = real_path(&config.data_dir);
     let record = files::read_text(&path).ok().and_then(|text| toml::from_str::<Record>(&text).ok());
     if let Some(record) = record
         && std::path::absolute(&config.data_dir).is_ok_and(|own| own == record.data_dir)
@@ -81,7 +83,8 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
 
 /// Records where the open store is.
 pub(crate) fn remember(config: &Config, mounts: &Mounts) {
-    let (path, real) = (record_path(config), real_path(&config.data_dir));
+    let path = record_path(config);
+    let real = real_path(&config.data_dir);
     // A record on the same disk would vanish with it.
     let point = mounts.point_of(&real).filter(|point| !real_path(&path).starts_with(point));
     let Some((point, data_dir)) = point.zip(std::path::absolute(&config.data_dir).ok()) else {
@@ -101,8 +104,8 @@ mod tests {
     #[test]
     fn a_node_waits_for_its_disk_unless_that_was_replaced_or_the_data_was_moved() {
         let home = tempfile::tempdir().unwrap();
-        let (disk, text) =
-            (home.path().join("disk"), "data_dir = 'disk'\ntls = { ca = 'a', cert = 'b', key = 'c' }");
+        let disk = home.path().join("disk");
+        let text = "data_dir = 'disk'\ntls = { ca = 'a', cert = 'b', key = 'c' }";
         let mut config = Config::parse(text, &home.path().join("node.toml")).unwrap();
         let root = "1 0 8:1 / / rw - ext4 a rw\n";
         let with_disk =

@@ -23,8 +23,9 @@ impl Mounts {
     pub(super) fn parse(text: &str) -> Self {
         let mount = |line: &str| {
             let mut fields = line.split(' ').skip(2);
-            let (device, root, point) =
-                (fields.next()?.to_owned(), unescape(fields.next()?), unescape(fields.next()?));
+            let device = fields.next()?.to_owned();
+            let root = unescape(fields.next()?);
+            let point = unescape(fields.next()?);
             Some(Mount {
                 device,
                 root,
@@ -92,7 +93,8 @@ mod tests {
         #[test]
         fn only_a_mount_of_something_else_counts(name in r"[a04é \\-]{1,8}", noise in "[ -.]{0,40}") {
             let field = name.replace('\\', r"\134").replace(' ', r"\040");
-            let (point, sandbox) = (Path::new("/").join(&name), format!("8:1 /{field}"));
+            let point = Path::new("/").join(&name);
+            let sandbox = format!("8:1 /{field}");
             for (source, counts) in [("8:2 /", true), ("8:1 /disk", true), (&sandbox, false)] {
                 let table = format!("1 0 8:1 / / rw - ext4 a rw\n2 1 {source} /{field} rw shared:1 - xfs b rw\n{noise}");
                 let data = point.join("data");

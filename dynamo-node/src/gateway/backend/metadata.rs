@@ -137,7 +137,8 @@ impl Backend {
         if let Some((_, result)) = last.as_ref().filter(|(began, _)| *began > called) {
             return result.clone();
         }
-        let (began, result) = (Instant::now(), self.query_voters().await);
+        let began = Instant::now();
+        let result = self.query_voters().await;
         self.metadata.was_confirmed.fetch_or(result.is_ok(), Relaxed);
         *last = Some((began, result.clone()));
         result

@@ -168,7 +168,8 @@ impl Backend {
 
     pub(super) fn record_refusal(&self, from: SocketAddr, code: &str, reason: &str) {
         self.server.refused_requests.fetch_add(1, Relaxed);
-        let (caller, what) = (Caller::new(None, from), "access the gateway".to_owned());
+        let caller = Caller::new(None, from);
+        let what = "access the gateway".to_owned();
         let refusal = Refusal { caller, what, code: code.to_owned(), reason: reason.to_owned() };
         self.auditor().refused(refusal);
     }
@@ -205,7 +206,8 @@ impl Backend {
     async fn read(&self, get: Get, is_poll: bool) -> Result<Got, Failure> {
         let attempt = || async {
             let mut request = self.new_request(Verb::Get(get.clone()));
-            (request.options.is_poll, request.options.reads_collections) = (is_poll, true);
+            request.options.is_poll = is_poll;
+            request.options.reads_collections = true;
             let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
             Ok(got)
         };
@@ -229,7 +231,8 @@ impl Backend {
         stamping: Stamping,
     ) -> Result<(RequestId, Written), Failure> {
         let mut request = self.new_request(Verb::Put(put));
-        (request.sent_ms, request.options.stamping) = (sent_ms, stamping);
+        request.sent_ms = sent_ms;
+        request.options.stamping = stamping;
         let id = request.id;
         let Answer::Written(written) = self.run(request).await? else { return Err(unexpected_response()) };
         // Nodes before protocol 3 order writes by time alone, so the client's next write must not fall into the same millisecond.
@@ -246,7 +249,8 @@ impl Backend {
     }
 
     async fn run(&self, request: Request) -> Result<Answer, Failure> {
-        let (began, mut timing) = (Instant::now(), Timing::default());
+        let began = Instant::now();
+        let mut timing = Timing::default();
         let operation = METER.try_with(|meter| Operation::begin(meter, &request.verb, began.into_std()));
         let deadline = DEADLINE.try_get().unwrap_or(began + TIMEOUT);
         let result = self.retry(request, deadline, &mut timing).await;
@@ -268,7 +272,9 @@ impl Backend {
         let token =
             if let Verb::Put(put) = &request.verb { Some(Token::of(put.bucket, &put.key)) } else { None };
         request.timeout_ms = u32::try_from(left_ms()).unwrap_or(u32::MAX);
-        let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
+        let id = request.id;
+        let mut retries = Retries::new(request);
+        let mut is_first = true;
         let in_flight = METER.try_with(Meter::begin_request).ok();
         let is_pipelined = || in_flight.as_ref().is_none_or(|request| !request.is_alone());
         loop {

@@ -62,7 +62,8 @@ pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
 }
 
 async fn send_keys(call: &Arc<Call>, mut scanner: KeyScanner, output: &mut Lines) -> Result<Value, Problem> {
-    let (pool, mut left) = (&call.backend.memory.buffers, call.query.limit.unwrap_or(usize::MAX));
+    let pool = &call.backend.memory.buffers;
+    let mut left = call.query.limit.unwrap_or(usize::MAX);
     while let Some(keys) = output.drive_while(scanner.next(&call.backend, KEYS_PAGE_MAX)).await?? {
         output.drive_while(call.caller.pace(&call.backend)).await?;
         let held = pool.charge();
@@ -78,7 +79,8 @@ async fn send_keys(call: &Arc<Call>, mut scanner: KeyScanner, output: &mut Lines
                 output.drive_while(call.caller.pace(&call.backend)).await?;
             }
             call.authorise(Access::Read)?;
-            let (call, returns_value) = (Arc::clone(call), call.query.values);
+            let call = Arc::clone(call);
+            let returns_value = call.query.values;
             let claim = Claim { key: Some(key.clone().into()), access: Access::Read, returns_value };
             let work = async move {
                 if returns_value { Box::pin(read(&call, &key)).await } else { line(&key, Ok(Value::Null)) }
@@ -129,8 +131,8 @@ async fn process_body(
             output.drive_while(call.caller.pace(&call.backend)).await?;
             call.authorise(access)?;
             let key = put.as_ref().ok().map(|put| put.key.clone().into());
-            let (call, claim) =
-                (Arc::clone(call), Claim { key, access, returns_value: access == Access::Read });
+            let call = Arc::clone(call);
+            let claim = Claim { key, access, returns_value: access == Access::Read };
             let work = Box::pin(async move { process_line(&call, access, number, put).await });
             output.add(claim, charge, body.is_unfinished(), work).await?;
         }

@@ -76,7 +76,8 @@ mod tests {
 
         #[test]
         fn a_list_matches_only_its_versions(counter: u64, weak in "(W/)?", suffix in "(-gzip)?", noise in "[ -)+-~]{0,40}") {
-            let (version, other) = (Version::of_dots([[1, counter]]), Version::of_dots([[2, counter]]));
+            let version = Version::of_dots([[1, counter]]);
+            let other = Version::of_dots([[2, counter]]);
             let tags = format!("{noise}, {weak}\"{version}{suffix}\"");
             let headers = HeaderMap::from_iter([IF_MATCH, IF_NONE_MATCH].map(|name| (name, tags.parse().unwrap())));
             prop_assert_eq!(is_expected(version, &headers), weak.is_empty());

@@ -92,7 +92,9 @@ async fn await_change(
     end: impl Future<Output = ()>,
 ) -> Result<(Got, bool), Failure> {
     let get = Get { r: call.query.r, ..call.bucket.get(key) };
-    let (mut end, mut has_ended, mut first) = (pin!(end), false, None);
+    let mut end = pin!(end);
+    let mut has_ended = false;
+    let mut first = None;
     loop {
         // A shared poll may predate this request, so the response always comes from a fresh read.
         let got = call.backend.poll(get.clone()).await?;

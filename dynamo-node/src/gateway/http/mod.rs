@@ -118,7 +118,8 @@ pub(super) async fn serve(
     caller: Caller,
 ) -> io::Result<()> {
     let idle = Duration::from_millis(backend.config.idle_ms);
-    let (socket, is_used) = (Socket::new(stream, Arc::clone(&caller.meter)), AtomicBool::new(false));
+    let socket = Socket::new(stream, Arc::clone(&caller.meter));
+    let is_used = AtomicBool::new(false);
     let service = service_fn(|request: Request<Incoming>| {
         is_used.store(true, Relaxed);
         respond(Arc::clone(&backend), caller.clone(), request, socket.hung_up())
@@ -132,7 +133,8 @@ pub(super) async fn serve(
             sleep(FIRST_REQUEST_GRACE).await;
         }
     });
-    let (mut checks, mut is_closing) = (interval(CHECK_INTERVAL), false);
+    let mut checks = interval(CHECK_INTERVAL);
+    let mut is_closing = false;
     loop {
         tokio::select! {
             biased;
@@ -174,7 +176,8 @@ async fn respond(
     {
         response.map(render::boxed)
     } else {
-        let (meter, uri) = (Arc::clone(&caller.meter), request.uri().clone());
+        let meter = Arc::clone(&caller.meter);
+        let uri = request.uri().clone();
         let kind = kind_of(request.method(), uri.path());
         let response = match admit(&backend, caller, request.headers()).await {
             Ok(caller) => match caller.charge(&backend, 1) {

@@ -51,7 +51,8 @@ impl Upload {
         // Reserve everything up front, so that uploads do not each hold a part while waiting for the rest.
         let charge = self.pool.charge();
         charge.reserve(usize::try_from(announced).unwrap_or(usize::MAX)).await?;
-        let (mut value, mut started) = (Vec::with_capacity(charge.bytes()), Instant::now());
+        let mut value = Vec::with_capacity(charge.bytes());
+        let mut started = Instant::now();
         while self.fill(&charge, started).await? {
             if (value.len() + self.rest.len()) as u64 > max {
                 let detail = format!("the value exceeds the limit of {max} bytes");
@@ -65,7 +66,9 @@ impl Upload {
 
     /// Reads the next line, or returns `None` at the end of the body.
     pub(super) async fn line(&mut self, max: usize) -> Result<Option<Line>, Problem> {
-        let (mut text, charge, mut started) = (Vec::new(), self.pool.charge(), Instant::now());
+        let mut text = Vec::new();
+        let charge = self.pool.charge();
+        let mut started = Instant::now();
         self.lines += 1;
         while !text.ends_with(b"\n") && self.fill(&charge, started).await? {
             let bytes =

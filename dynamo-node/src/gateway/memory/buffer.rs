@@ -117,7 +117,8 @@ mod tests {
     async fn bytes_come_out_in_order_and_are_charged_meanwhile() {
         let sent: Vec<u8> = (0..=250).cycle().take(5 * CHUNK_BYTES).collect();
         let pool = Pool::new(0);
-        let (mut buffer, mut received) = (Buffer::new(&pool), Vec::new());
+        let mut buffer = Buffer::new(&pool);
+        let mut received = Vec::new();
         let (first, mut second) = sent.split_at(2 * CHUNK_BYTES + 7);
         buffer.extend(first);
         while buffer.read_from(&mut second, false).await.unwrap() > 0 {}

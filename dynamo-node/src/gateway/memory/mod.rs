@@ -99,7 +99,9 @@ impl Memory {
     where
         F: Future<Output = Result<Got, Failure>>,
     {
-        let (mut bytes, mut since, mut turn) = (0, None, None);
+        let mut bytes = 0;
+        let mut since = None;
+        let mut turn = None;
         loop {
             while !self.fits(bytes) {
                 self.buffers.keep_waiting(*since.get_or_insert_with(Instant::now)).ok()?;
@@ -306,7 +308,8 @@ mod tests {
     #[test]
     fn optional_use_leaves_space_for_requests_and_small_ones_always_fit() {
         let pool = Pool::new(8 * MIB);
-        let (ahead, request) = (pool.charge(), pool.charge());
+        let ahead = pool.charge();
+        let request = pool.charge();
         assert!(ahead.try_add(4 * MIB, Priority::Low) && !ahead.try_add(1, Priority::Low));
         assert_eq!(request.try_grow(3 * MIB), Ok(()));
         assert_eq!(request.try_grow(1), Err(Exhausted::Busy));
@@ -319,7 +322,8 @@ mod tests {
 
     #[test]
     fn eviction_needs_a_shortage_and_waits_time_out() {
-        let (pool, long_ago) = (Pool::new(MIB), Instant::now() - 2 * WAIT_MAX);
+        let pool = Pool::new(MIB);
+        let long_ago = Instant::now() - 2 * WAIT_MAX;
         assert!(!pool.evicts(MIB, long_ago));
         assert_eq!(pool.keep_waiting(long_ago), Err(Exhausted::Busy));
         assert!(!pool.evicts(SMALL_BYTES, long_ago));

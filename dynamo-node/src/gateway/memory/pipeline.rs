@@ -94,7 +94,8 @@ impl<J> Queue<J> {
         J: Job<T>,
     {
         let &((number, access), _) = self.waiting.front().filter(|_| self.is_ready())?;
-        (self.running, self.access) = (self.running + 1, access);
+        self.running = self.running + 1;
+        self.access = access;
         if access == Access::Write
             && self.waiting.len() > 1
             && let len @ 2.. = J::batch_len(self.waiting.iter().map(|(_, job)| job))
@@ -209,7 +210,8 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
             self.record(progress).expect("a running request has a slot and a queue");
         }
         let Slot { claim, charge, reply } = self.slots.pop_front()?;
-        (self.first, self.held) = (self.first.wrapping_add(1), self.held - charge.bytes());
+        self.first = self.first.wrapping_add(1);
+        self.held = self.held - charge.bytes();
         if claim.returns_value {
             self.with_values -= 1;
             self.reply_bytes = charge.bytes().max(self.reply_bytes - self.reply_bytes / 4);
@@ -278,12 +280,16 @@ mod tests {
     #[test]
     fn a_request_waits_only_for_its_own_key_and_replies_stay_in_order() {
         use Access::{Read, Write};
-        let (pool, started) = (Pool::new(1 << 30), Arc::new(Mutex::new(Vec::new())));
-        let (mut pipeline, mut gates) = (Pipeline::<usize>::new(|_| 1), HashMap::new());
+        let pool = Pool::new(1 << 30);
+        let started = Arc::new(Mutex::new(Vec::new()));
+        let mut pipeline = Pipeline::<usize>::new(|_| 1);
+        let mut gates = HashMap::new();
         let requests =
             [("a", Write), ("a", Read), ("a", Read), ("a", Write), ("a", Read), ("b", Write), ("b", Write)];
         for (number, (key, access)) in requests.into_iter().enumerate() {
-            let (claim, charge, started) = (claim(key, access), pool.charge(), Arc::clone(&started));
+            let claim = claim(key, access);
+            let charge = pool.charge();
+            let started = Arc::clone(&started);
             assert!(pipeline.admit(&claim, &charge, 0, None));
             let (gate, opened) = oneshot::channel::<()>();
             gates.insert(number, gate);
@@ -311,10 +317,12 @@ mod tests {
     #[test]
     fn waiting_requests_are_limited_in_number_and_by_the_budget() {
         let admitted = |budget, keys: usize, access| {
-            let (pool, mut pipeline) = (Pool::new(budget), Pipeline::<()>::new(|()| 0));
+            let pool = Pool::new(budget);
+            let mut pipeline = Pipeline::<()>::new(|()| 0);
             pipeline.reply_bytes = 0;
             for number in 0..2 * UNANSWERED_MAX {
-                let (claim, charge) = (claim(&(number % keys).to_string(), access), pool.charge());
+                let claim = claim(&(number % keys).to_string(), access);
+                let charge = pool.charge();
                 if pipeline.admit(&claim, &charge, 0, None) {
                     pipeline.start(claim, charge, pending());
                 }

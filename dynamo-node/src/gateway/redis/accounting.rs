@@ -40,7 +40,8 @@ pub(super) fn throttle(session: &mut Session, request: &mut Request) {
     if !request.command.as_ref().is_ok_and(|command| !matches!(command.run, Run::Session(_))) {
         return;
     }
-    let (Database { caller, backend, .. }, cost) = (&*session.database, cost(request));
+    let Database { caller, backend, .. } = &*session.database;
+    let cost = cost(request);
     let admission = match session.admission.take().filter(|_| session.transaction.is_some()) {
         Some(admission) => admission.map(|()| caller.add_cost(backend, cost as usize)),
         None => caller
@@ -86,8 +87,9 @@ impl Running {
     /// Updates what `CLIENT LIST` shows.
     pub(super) fn publish(&self, session: &Session) {
         let shown = &mut self.database.caller.meter.tally().redis;
-        (shown.database, shown.is_resp3, shown.command) =
-            (session.database.number, session.is_resp3, Some(self.name));
+        shown.database = session.database.number;
+        shown.is_resp3 = session.is_resp3;
+        shown.command = Some(self.name);
         if shown.name != session.name {
             shown.name.clone_from(&session.name);
         }

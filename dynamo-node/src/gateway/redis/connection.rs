@@ -76,7 +76,8 @@ pub(in crate::gateway) async fn serve(
 impl Connection<'_> {
     async fn run(&mut self, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
         let (mut reader, mut writer) = tokio::io::split(stream);
-        let (mut is_flushed, mut is_eof) = (true, false);
+        let mut is_flushed = true;
+        let mut is_eof = false;
         let mut checks = interval(CHECK_INTERVAL);
         let lifecycle = self.backend.lifecycle();
         let mut closing = pin!(lifecycle.closing());
@@ -89,7 +90,8 @@ impl Connection<'_> {
                 return Ok(());
             }
             let wants_write = self.output.len() >= SMALL_BYTES || (is_quiet && !is_answered);
-            let (wants_input, has_partial_input) = (!is_eof && self.wants_input(), self.has_partial_input());
+            let wants_input = !is_eof && self.wants_input();
+            let has_partial_input = self.has_partial_input();
             let expects_large = self.expects_large_input();
             let is_idle = is_answered && !has_partial_input && self.session.is_between_requests();
             tokio::select! {
@@ -108,7 +110,8 @@ impl Connection<'_> {
                     let written = written?;
                     self.output.advance(written);
                     self.session.database.caller.meter.sent(written);
-                    (is_flushed, self.active) = (written == 0, Instant::now());
+                    is_flushed = written == 0;
+                    self.active = Instant::now();
                 }
                 read = self.input.read_from(&mut reader, expects_large), if wants_input => {
                     let read = read?;
@@ -263,7 +266,8 @@ impl Connection<'_> {
         if !self.running.is_empty() {
             return Ok(());
         }
-        let (idle, waited) = (Duration::from_millis(self.backend.config.idle_ms), self.active.elapsed());
+        let idle = Duration::from_millis(self.backend.config.idle_ms);
+        let waited = self.active.elapsed();
         let is_open = !self.session.is_closing;
         if is_open && self.is_stalled(STALL_TIMEOUT) && !self.input.is_empty() && !self.can_read_ahead() {
             self.close_with(Error::new(

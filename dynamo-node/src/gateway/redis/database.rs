@@ -170,7 +170,8 @@ impl Database {
     /// Fails if the read took too long, as when the process was suspended: its result may predate a tombstone
     /// that has since been purged.
     pub(super) async fn fetch_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
-        let (began, got) = (Instant::now(), self.fetch(key).await?);
+        let began = Instant::now();
+        let got = self.fetch(key).await?;
         if began.elapsed() > 4 * TIMEOUT {
             Err(self.backend.busy("the command took too long"))
         } else {
@@ -213,11 +214,13 @@ impl Database {
         }
         let held = self.backend.memory.buffers.charge();
         held.set(got.map_or(0, value_bytes));
-        let (bucket, now_us) = (self.bucket_to_write().await?, self.backend.now_us());
+        let bucket = self.bucket_to_write().await?;
+        let now_us = self.backend.now_us();
         let decided =
             command.decide(got, bucket.policy, now_us).map_err(|Conflict(count)| siblings(key, count))?;
         let Some(mutation) = decided else { return Ok(None) };
-        let (before, stamping) = (mutation.context.clone(), mutation.stamping);
+        let before = mutation.context.clone();
+        let stamping = mutation.stamping;
         let (id, written) = self
             .backend
             .put_at(bucket, mutation.into_put(bucket.id, key.clone()), now_us / 1_000, stamping)
@@ -227,7 +230,8 @@ impl Database {
     }
 
     fn with_request(&self, key: &Key, before: Option<&Context>, id: RequestId) -> Option<Context> {
-        let (token, metadata) = (self.token(key)?, self.backend.metadata().ok()?);
+        let token = self.token(key)?;
+        let metadata = self.backend.metadata().ok()?;
         let mut past =
             before.and_then(|context| open(&metadata.secret, token, context).ok()).unwrap_or_default();
         // This gateway's request ids increase. The last few are enough for a lagging replica.

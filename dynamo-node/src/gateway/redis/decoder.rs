@@ -233,7 +233,9 @@ mod tests {
     /// Decodes `sent` in chunks of `size` bytes, and returns each command's name and arguments.
     fn decode(sent: &[u8], size: usize, is_authenticated: bool) -> Result<Vec<Vec<Bytes>>, Error> {
         let pool = Pool::new(64 << 10);
-        let (mut decoder, mut input, mut read) = (Decoder::new(&pool), Buffer::new(&pool), Vec::new());
+        let mut decoder = Decoder::new(&pool);
+        let mut input = Buffer::new(&pool);
+        let mut read = Vec::new();
         for piece in sent.chunks(size) {
             input.extend(piece);
             while let Decoded::Request(request) = decoder.next(&mut input, is_authenticated)? {

@@ -25,7 +25,8 @@ fn client_line(backend: &Backend, tally: &Tally, name_bytes_max: usize) -> Strin
     let name = String::from_utf8_lossy(name.get(..name_bytes_max).unwrap_or(name));
     let [age, idle] = [tally.opened_ms, tally.active_ms].map(|ms| now_ms().saturating_sub(ms) / 1_000);
     let user = tally.id.credential.name().map_or("default", |name| name.as_str());
-    let (from, resp) = (tally.from, 2 + u8::from(*is_resp3));
+    let from = tally.from;
+    let resp = 2 + u8::from(*is_resp3);
     let command = command.map_or_else(|| "NULL".to_owned(), str::to_lowercase);
     let local = backend.config.redis_listen.map(|address| address.to_string()).unwrap_or_default();
     format!(
@@ -36,7 +37,8 @@ fn client_line(backend: &Backend, tally: &Tally, name_bytes_max: usize) -> Strin
 
 pub(super) fn client_info(database: &Database) -> Reply {
     let mut tally = database.caller.meter.tally();
-    (tally.redis.command, tally.active_ms) = (Some("client|info"), now_ms());
+    tally.redis.command = Some("client|info");
+    tally.active_ms = now_ms();
     Reply::text(client_line(&database.backend, &tally, usize::MAX))
 }
 
@@ -57,7 +59,8 @@ pub(super) fn client_list(database: &Database, args: &[Bytes]) -> Outcome {
     let Database { backend, caller, .. } = database;
     let can_access_all = caller.can_access_all(&backend.metadata()?.state);
     caller.meter.tally().redis.command = Some("client|list");
-    let (own, mut text) = (caller.meter.tally().id.credential.clone(), String::new());
+    let own = caller.meter.tally().id.credential.clone();
+    let mut text = String::new();
     backend.clients().collect(|tally| {
         let is_wanted = ids.is_empty() || ids.contains(&tally.redis.id.cast_signed());
         if tally.id.port == Port::Redis && is_wanted && (can_access_all || tally.id.credential == own) {
@@ -71,10 +74,11 @@ pub(super) fn client_list(database: &Database, args: &[Bytes]) -> Outcome {
 pub(super) fn slow_log(database: &Database, args: &[Bytes]) -> Outcome {
     let (subcommand, rest) = args.split_first().ok_or_else(Error::syntax)?;
     let Database { backend, caller, .. } = database;
-    let (metadata, mut query) = (backend.metadata()?, SlowLogQuery::default());
+    let metadata = backend.metadata()?;
+    let mut query = SlowLogQuery::default();
     query.after = backend.stats.slow_log_reset.load(Relaxed);
-    let (page, can_access_all) =
-        (backend.clients().slow_log.page(&query), caller.can_access_all(&metadata.state));
+    let page = backend.clients().slow_log.page(&query);
+    let can_access_all = caller.can_access_all(&metadata.state);
     let entries = page.entries.into_iter().rev().filter(|entry| {
         can_access_all
             || entry.bucket.as_ref().is_some_and(|bucket| caller.can_access(&metadata.state, bucket))

@@ -118,7 +118,8 @@ impl Eval {
     }
 
     fn interpret(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {
-        let (mut changed, mut has_used_key) = (draft.clone(), false);
+        let mut changed = draft.clone();
+        let mut has_used_key = false;
         self.replace_wanted(None);
         let reply = lua::run(
             self.source.get().ok_or_else(no_script)?,

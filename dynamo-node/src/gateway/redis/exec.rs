@@ -70,7 +70,8 @@ impl Plan {
         command: &Command,
         args: Vec<Bytes>,
     ) -> Result<(), Error> {
-        let (database, first) = (Arc::clone(&session.database), self.slots.outcomes.len());
+        let database = Arc::clone(&session.database);
+        let first = self.slots.outcomes.len();
         // The token may have been revoked since the command was queued.
         if !matches!(command.run, Run::Session(_)) {
             database.authorise(command.access)?;

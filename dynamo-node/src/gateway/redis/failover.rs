@@ -106,7 +106,8 @@ fn can_serve(database: &Database) -> bool {
         Reach::Only(reached) => reached,
     };
     let Ok(metadata) = database.backend.metadata() else { return false };
-    let (state, quorum) = (&metadata.state, metadata.state.quorum);
+    let state = &metadata.state;
+    let quorum = metadata.state.quorum;
     let names: Vec<_> = (0..).map_while(|number| database.other(number)).map(|other| other.name).collect();
     state.buckets.iter().any(|(&id, bucket)| {
         let needed = if state.is_linearizable(id) {

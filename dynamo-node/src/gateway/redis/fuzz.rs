@@ -13,7 +13,9 @@ pub fn decode<'a>(
     is_authenticated: bool,
 ) -> (Vec<Vec<Bytes>>, Option<String>) {
     let pool = Pool::new(1 << 20);
-    let (mut decoder, mut input, mut commands) = (Decoder::new(&pool), Buffer::new(&pool), Vec::new());
+    let mut decoder = Decoder::new(&pool);
+    let mut input = Buffer::new(&pool);
+    let mut commands = Vec::new();
     for piece in pieces {
         input.extend(piece);
         loop {

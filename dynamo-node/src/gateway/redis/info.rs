@@ -105,7 +105,8 @@ fn commands(backend: &Backend) -> Vec<String> {
     let lines = COMMANDS.iter().zip(&backend.stats.by_command).filter_map(|(command, stats)| {
         let [calls, micros, rejected, failed] =
             [&stats.calls, &stats.micros, &stats.rejected, &stats.failed].map(|count| count.load(Relaxed));
-        let (name, mean) = (command.name, micros / calls.max(1));
+        let name = command.name;
+        let mean = micros / calls.max(1);
         let errors = format_args!("rejected_calls={rejected},failed_calls={failed}");
         (calls + rejected > 0)
             .then(|| format!("cmdstat_{name}:calls={calls},usec={micros},usec_per_call={mean}.00,{errors}"))

@@ -92,7 +92,8 @@ async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
 
 pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Integer(0)) };
-    let (mut scanner, mut count) = (KeyScanner::new(&database.backend, bucket.id, None)?, 0);
+    let mut scanner = KeyScanner::new(&database.backend, bucket.id, None)?;
+    let mut count = 0;
     while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
         count += keys.len();
     }
@@ -104,7 +105,8 @@ pub(super) async fn keys(database: &Database, args: &[Bytes]) -> Outcome {
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Array(Vec::new())) };
     let mut scanner =
         KeyScanner::new(&database.backend, bucket.id, None)?.with_prefix(&literal_prefix(pattern));
-    let (mut found, mut bytes) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut bytes = 0;
     let held = database.backend.memory.buffers.charge();
     while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
         let before = bytes;
@@ -136,7 +138,9 @@ pub(super) fn parse_scan(args: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
         .and_then(|cursor| u64::try_from(cursor).ok())
         .filter(|cursor| *cursor <= 1 << CURSOR_BITS);
     let cursor = cursor.ok_or_else(|| Error::new("invalid cursor"))?;
-    let (mut wanted, mut count, mut type_name) = (&b"*"[..], 10, None);
+    let mut wanted = &b"*"[..];
+    let mut count = 10;
+    let mut type_name = None;
     for pair in options.chunks(2) {
         let [option, value] = pair else { return Err(Error::syntax()) };
         match keyword(option).as_str() {
@@ -186,8 +190,8 @@ async fn page(database: &Database, cursor: u64, count: u32, prefix: &[u8]) -> Re
     let Some(first) = u128::from(cursor).checked_mul(1 << (u128::BITS - CURSOR_BITS)) else {
         return Ok((0, Vec::new()));
     };
-    let (mut scanner, began) =
-        (KeyScanner::starting_at(bucket, Token(first)).with_prefix(prefix), Instant::now());
+    let mut scanner = KeyScanner::starting_at(bucket, Token(first)).with_prefix(prefix);
+    let began = Instant::now();
     let mut found: Vec<Key> = Vec::new();
     while let Some(keys) = next_keys(database, &mut scanner, count + 1).await? {
         for key in keys {
@@ -254,7 +258,8 @@ async fn flush_each(command: &str, databases: &[Database], has_begun: &mut bool)
     for database in databases {
         let Some(bucket) = database.existing_bucket().await? else { continue };
         let Database { backend, caller, name, .. } = database;
-        let (scanner, mut deleted) = (KeyScanner::new(backend, bucket.id, None)?, 0);
+        let scanner = KeyScanner::new(backend, bucket.id, None)?;
+        let mut deleted = 0;
         let entry = backend.auditor().flush_starting(&caller.for_audit(backend), command, name).await;
         let result = delete_listed(database, scanner, has_begun, &mut deleted).await;
         if let Some(entry) = entry {

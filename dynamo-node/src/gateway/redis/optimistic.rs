@@ -121,7 +121,8 @@ pub(super) async fn run(
 }
 
 async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Option<Version>) -> JobResult {
-    let (backend, credential) = (&database.backend, credential(database));
+    let backend = &database.backend;
+    let credential = credential(database);
     backend.check_updates()?;
     for step in &steps {
         if let Step::Script(eval) = step {
@@ -130,7 +131,8 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
     }
     let is_plain = |call: &Call| call.operation.is_convergent() || call.operation.is_plain_write();
     let is_unconditional = expected.is_none() && steps.iter().all(|step| step.call().is_some_and(is_plain));
-    let (deadline, held) = (Instant::now() + TIMEOUT, backend.memory.buffers.charge());
+    let deadline = Instant::now() + TIMEOUT;
+    let held = backend.memory.buffers.charge();
     let job = Arc::new(Job {
         bucket: database.name.clone(),
         key: key.clone(),
@@ -159,7 +161,9 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
         is_local,
     };
     let start = || {
-        let (backend, id, epoch) = (Arc::clone(backend), id.clone(), database.caller.epoch.clone());
+        let backend = Arc::clone(backend);
+        let id = id.clone();
+        let epoch = database.caller.epoch.clone();
         tokio::spawn(async move {
             if epoch.run(serve(&backend, bucket, &id)).await.is_none() {
                 backend.scripts.queues.lock().remove(&id);
@@ -218,11 +222,14 @@ async fn commit(
 ) -> Result<(Vec<JobResult>, Option<Duration>), Error> {
     let update = |operations, reservation| {
         let mut update = Update::new(bucket.id, id.key.clone(), operations);
-        (update.returns_contents, update.is_all_or_nothing, update.reservation) = (true, true, reservation);
+        update.returns_contents = true;
+        update.is_all_or_nothing = true;
+        update.reservation = reservation;
         update.is_local = id.is_local;
         update
     };
-    let (held, mut reservation) = (backend.memory.buffers.charge(), None);
+    let held = backend.memory.buffers.charge();
+    let mut reservation = None;
     let result = async {
         let mut found = backend.update(update(Vec::new(), None)).await?;
         loop {
@@ -280,7 +287,8 @@ impl Job {
         if self.expected.is_some_and(|expected| expected != version || shared.is_changed()) {
             return Ok(None);
         }
-        let (mut draft, mut outcomes) = (shared.clone(), Vec::new());
+        let mut draft = shared.clone();
+        let mut outcomes = Vec::new();
         self.held.set(0);
         for step in &self.steps {
             worker.yield_if_due();

@@ -167,8 +167,10 @@ impl Operand<'_> {
 
     /// Reads the key, and holds back its other writers until `write` or `release`.
     async fn reserve(&mut self) -> Result<(Version, Contents), Failure> {
-        let (mut read, reservation) = (self.update(Vec::new()), getrandom::u64().ok());
-        (read.returns_contents, read.reservation) = (true, reservation);
+        let mut read = self.update(Vec::new());
+        let reservation = getrandom::u64().ok();
+        read.returns_contents = true;
+        read.reservation = reservation;
         let found = self.database.backend.update(read).await?;
         self.reservation = reservation;
         let contents = found.contents.ok_or_else(unexpected_response)?;

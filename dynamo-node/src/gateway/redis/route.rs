@@ -59,7 +59,8 @@ impl Database {
 
     /// For buckets whose writes have no single order: with siblings, with R+W<=N, or before an upgrade is finished.
     async fn read_then_write(&self, bucket: Bucket, key: &Key, call: &Call, command: Command) -> Outcome {
-        let (operation, got) = (&call.operation, self.fetch_before_write(key).await?);
+        let operation = &call.operation;
+        let got = self.fetch_before_write(key).await?;
         // A plain write that copies the value or its TTL would reset a typed key, and could undo a concurrent update.
         match got.as_ref().filter(|_| command != Command::Delete) {
             Some(got) if DataType::of(got).is_some() => self.change_typed(bucket, key, call, got).await,

@@ -126,7 +126,8 @@ pub(super) async fn find(database: &Database, sha: &[u8]) -> Result<Option<Bytes
     if sha.len() != 40 {
         return Ok(None);
     }
-    let (scripts, sha) = (&database.backend.scripts, Bytes::from(sha.to_ascii_lowercase()));
+    let scripts = &database.backend.scripts;
+    let sha = Bytes::from(sha.to_ascii_lowercase());
     if let Some(source) = scripts.cache().get(&sha) {
         return Ok(Some(source));
     }
@@ -170,7 +171,8 @@ fn script_sha(source: &[u8]) -> Result<Bytes, Error> {
 }
 
 async fn add(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin) -> Result<(), Error> {
-    let (scripts, checked) = (&database.backend.scripts, source.clone());
+    let scripts = &database.backend.scripts;
+    let checked = source.clone();
     let meter = Arc::clone(&database.caller.meter);
     scripts
         .workers
@@ -189,7 +191,8 @@ async fn share(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin)
     if !admit(0) || database.authorise(Access::Write).is_err() {
         return Ok(());
     }
-    let (store, key) = (database.script_store(), parse_key(slice::from_ref(sha))?);
+    let store = database.script_store();
+    let key = parse_key(slice::from_ref(sha))?;
     let mut is_stored = false;
     if let Ok(Some(entry)) = store.peek(&key).await {
         is_stored = entry.value.0 == *source;
@@ -247,7 +250,8 @@ mod tests {
 
     #[test]
     fn cache_is_bounded_and_keeps_hot_entries() {
-        let (mut cache, source) = (Cache::default(), vec![0; 64 << 10]);
+        let mut cache = Cache::default();
+        let source = vec![0; 64 << 10];
         for number in 0..500 {
             cache.insert(&number.to_string().into(), &source);
             assert!(cache.get(&"0".into()).is_some());

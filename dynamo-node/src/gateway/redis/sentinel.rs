@@ -66,7 +66,8 @@ async fn describe_master(database: &Database, cluster: &str) -> Outcome {
 }
 
 fn describe(name: &str, endpoint: &Endpoint, flags: &str, more: &[(&'static str, &str)]) -> Reply {
-    let (port, id) = (endpoint.port.to_string(), endpoint.node.to_string());
+    let port = endpoint.port.to_string();
+    let id = endpoint.node.to_string();
     let fields = [("name", name), ("ip", &endpoint.host), ("port", &port), ("runid", &id), ("flags", flags)];
     Reply::Map(
         fields

@@ -36,10 +36,12 @@ pub(super) fn config(backend: &Backend, args: &[Bytes]) -> Outcome {
     else {
         return Err(Error::new("only CONFIG GET is supported; change settings in node.toml"));
     };
-    let (config, clients) = (&backend.config, backend.clients());
-    let (connections, slow_us) =
-        (clients.connections_max().to_string(), clients.slow_log.threshold_us().to_string());
-    let (databases, timeout) = (database_count(config).to_string(), (config.idle_ms / 1000).to_string());
+    let config = &backend.config;
+    let clients = backend.clients();
+    let connections = clients.connections_max().to_string();
+    let slow_us = clients.slow_log.threshold_us().to_string();
+    let databases = database_count(config).to_string();
+    let timeout = (config.idle_ms / 1000).to_string();
     let slow_entries = slow_log::ENTRIES_MAX.to_string();
     let settings = [
         ("save", ""),

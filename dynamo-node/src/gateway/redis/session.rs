@@ -326,8 +326,14 @@ impl<'a> Hello<'a> {
         let mut options = args.get(1..).unwrap_or_default();
         while let [option, rest @ ..] = options {
             match (keyword(option).as_str(), rest) {
-                ("AUTH", [_, secret, rest @ ..]) => (hello.secret, options) = (Some(secret), rest),
-                ("SETNAME", [name, rest @ ..]) => (hello.name, options) = (Some(name), rest),
+                ("AUTH", [_, secret, rest @ ..]) => {
+                    hello.secret = Some(secret);
+                    options = rest;
+                }
+                ("SETNAME", [name, rest @ ..]) => {
+                    hello.name = Some(name);
+                    options = rest;
+                }
                 _ => return Err(Error::syntax()),
             }
         }

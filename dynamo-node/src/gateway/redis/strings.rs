@@ -20,8 +20,9 @@ use crate::gateway::backend::Found;
 
 pub(super) fn set(args: &[Bytes]) -> Result<Call, Error> {
     let [_, value, options @ ..] = args else { return Err(Error::syntax()) };
-    let (mut expiry, mut condition, mut returns_old) =
-        (Some(Expiry::BucketDefault), SetCondition::Always, false);
+    let mut expiry = Some(Expiry::BucketDefault);
+    let mut condition = SetCondition::Always;
+    let mut returns_old = false;
     let mut options = options.iter();
     while let Some(option) = options.next() {
         let mut argument = || options.next().ok_or_else(Error::syntax);
@@ -79,7 +80,8 @@ pub(super) fn range(args: &[Bytes]) -> Result<Call, Error> {
 
 pub(super) async fn get_many(database: &Database, args: &[Bytes]) -> Outcome {
     let keys: Vec<_> = parse_keys(args)?;
-    let (mut entries, held) = (Vec::new(), database.backend.memory.buffers.charge());
+    let mut entries = Vec::new();
+    let held = database.backend.memory.buffers.charge();
     let bytes = AtomicUsize::new(0);
     for keys in keys.chunks(CONCURRENCY_MAX) {
         let reads = keys.iter().map(|key| async {
@@ -105,7 +107,8 @@ pub(super) async fn get_many(database: &Database, args: &[Bytes]) -> Outcome {
 
 pub(super) async fn set_many(database: &Database, args: &[Bytes]) -> Outcome {
     // Validate everything before writing anything. For a repeated key, the last value wins.
-    let (max, mut pairs) = (database.bucket_to_write().await?.value_bytes_max, BTreeMap::new());
+    let max = database.bucket_to_write().await?.value_bytes_max;
+    let mut pairs = BTreeMap::new();
     for pair @ [_, value] in args.as_chunks().0 {
         if value.len() as u64 > max {
             return Err(Failure::ValueTooLong { bytes: value.len() as u64, max }.into());

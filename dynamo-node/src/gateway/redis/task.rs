@@ -124,7 +124,8 @@ struct Rules {
 impl Rules {
     /// `None` if the bucket does not exist yet, or keeps siblings: each command then depends on what the client has seen.
     fn of(database: &Database) -> Option<Self> {
-        let (backend, bucket) = (&database.backend, database.bucket().ok()??);
+        let backend = &database.backend;
+        let bucket = database.bucket().ok()??;
         let rules = Self {
             bucket,
             is_linearizable: backend.is_linearizable(bucket),
@@ -134,7 +135,10 @@ impl Rules {
     }
 
     fn batch_len<'a>(&self, operations: impl Iterator<Item = &'a Operation>) -> usize {
-        let (mut len, mut bytes, mut needs_majority, mut has_update) = (0, 0, None, false);
+        let mut len = 0;
+        let mut bytes = 0;
+        let mut needs_majority = None;
+        let mut has_update = false;
         // The last operation is the one that `update` adds.
         for operation in operations.take(OPERATIONS_MAX - 1).take_while(|operation| self.may_share(operation))
         {

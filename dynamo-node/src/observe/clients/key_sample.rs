@@ -49,7 +49,8 @@ impl Clients {
     /// The most requested keys of the last seconds.
     pub(crate) fn hot_keys(&self, seconds: u32) -> Vec<KeyTraffic> {
         let mut sample = lock(&self.key_sample).clone();
-        let (now_ms, window_ms) = (self.now().uptime_ms, u64::from(seconds) * 1_000);
+        let now_ms = self.now().uptime_ms;
+        let window_ms = u64::from(seconds) * 1_000;
         sample.retain(|(at_ms, _)| now_ms - at_ms < window_ms);
         // On a busy node, the sample covers only the end of the window.
         let oldest = sample.front().filter(|_| sample.len() == SAMPLES_MAX);

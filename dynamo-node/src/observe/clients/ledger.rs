@@ -69,7 +69,8 @@ impl Ledger {
     /// Empties a tally into the totals.
     pub(super) fn take(&mut self, tally: &mut Tally, now: Moment) {
         self.service.add(&std::mem::take(&mut tally.service), now);
-        let (mut counts, id) = (std::mem::take(&mut tally.counts), &tally.id);
+        let mut counts = std::mem::take(&mut tally.counts);
+        let id = &tally.id;
         counts.traffic.work_us += work::of_traffic(&counts.traffic);
         let traffic = counts.traffic;
         tally.active_ms = now.wall_ms;

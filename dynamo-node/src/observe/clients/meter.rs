@@ -89,7 +89,8 @@ pub(crate) struct Tally {
 
 impl Tally {
     pub(super) fn new(credential: Credential, from: SocketAddr, port: Port) -> Self {
-        let (id, now_ms) = (ClientId::new(credential, Some(from.ip().to_canonical()), port), wall().0);
+        let id = ClientId::new(credential, Some(from.ip().to_canonical()), port);
+        let now_ms = wall().0;
         Self {
             id,
             from,
@@ -160,8 +161,8 @@ impl Clients {
         from: SocketAddr,
         port: Port,
     ) -> Arc<Meter> {
-        let (number, mut tally) =
-            (self.next_connection.fetch_add(1, Relaxed) + 1, Tally::new(credential, from, port));
+        let number = self.next_connection.fetch_add(1, Relaxed) + 1;
+        let mut tally = Tally::new(credential, from, port);
         tally.redis.id = number;
         let tally = Arc::new(Mutex::new(tally));
         lock(&self.connections).insert(number, Arc::clone(&tally));

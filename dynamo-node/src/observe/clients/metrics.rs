@@ -48,7 +48,8 @@ impl Clients {
     }
 
     fn expose_clients(&self, page: &mut Page) {
-        let (open, labelled) = (self.open_connections(), lock(&self.ledger).labelled.clone());
+        let open = self.open_connections();
+        let labelled = lock(&self.ledger).labelled.clone();
         for (name, help, value) in CLIENT_METRICS {
             page.family(name, "counter", help);
             for ((port, client), (traffic, _)) in &labelled {
@@ -75,7 +76,8 @@ impl Clients {
     }
 
     fn expose_errors(&self, page: &mut Page) {
-        let (ledger, name) = (lock(&self.ledger), "dynamo_request_errors_total");
+        let ledger = lock(&self.ledger);
+        let name = "dynamo_request_errors_total";
         page.family(name, "counter", "Errors returned to clients, by code.");
         for (port, counts) in &ledger.ports {
             for (code, count) in &counts.errors {

@@ -101,10 +101,9 @@ impl Clients {
 
     /// Collects the tallies and follows the cluster metadata, until it is dropped.
     pub(crate) async fn maintain(&self) {
-        let (mut metadata, mut seconds) = (
-            self.metadata.clone(),
-            tokio::time::interval_at((self.started + COLLECT_AT).into(), Duration::from_secs(1)),
-        );
+        let mut metadata = self.metadata.clone();
+        let mut seconds =
+            tokio::time::interval_at((self.started + COLLECT_AT).into(), Duration::from_secs(1));
         metadata.mark_changed();
         loop {
             let began = Instant::now();
@@ -126,7 +125,8 @@ impl Clients {
 
     /// Flushes the tallies of all open connections to the ledger, and calls `visit` with each.
     pub(crate) fn collect(&self, mut visit: impl FnMut(&Tally)) {
-        let (tallies, now): (Vec<_>, _) = (lock(&self.connections).values().cloned().collect(), self.now());
+        let tallies: Vec<_> = lock(&self.connections).values().cloned().collect();
+        let now = self.now();
         for tally in tallies {
             let mut tally = lock(&tally);
             self.flush(&mut tally, now);
@@ -148,7 +148,8 @@ impl Clients {
     }
 
     fn bucket_name(&self, bucket: Option<BucketId>) -> Option<Name> {
-        let (metadata, id) = (self.metadata.borrow(), bucket?);
+        let id = bucket?;
+        let metadata = self.metadata.borrow();
         let state = &metadata.as_ref()?.state;
         state.buckets.get(&id).map(|bucket| &bucket.name).or_else(|| state.retired.get(&id)).cloned()
     }
@@ -176,7 +177,8 @@ impl Clients {
     }
 
     pub(crate) fn refused_connection(&self, port: Port, from: SocketAddr) {
-        let (mut tally, now) = (Tally::new(Credential::Anonymous, from, port), self.now());
+        let mut tally = Tally::new(Credential::Anonymous, from, port);
+        let now = self.now();
         tally.count(1, Some(ErrorKey::new(ErrorCode::ConnectionLimit, None).into()));
         tally.service.refused_connections = 1;
         let mut ledger = lock(&self.ledger);

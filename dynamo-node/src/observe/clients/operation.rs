@@ -152,7 +152,8 @@ impl Operation {
         if is_sampled(latency)
             && let (Some(bucket), Some(key)) = (self.bucket, &self.key)
         {
-            let (token, client) = (Token::of(bucket, key), self.meter.tally().id.clone());
+            let token = Token::of(bucket, key);
+            let client = self.meter.tally().id.clone();
             self.meter.clients.add_sample(Sampled { bucket, token, key: truncated(key.as_bytes()), client });
         }
         let log = &self.meter.clients.slow_log;

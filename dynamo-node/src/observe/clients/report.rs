@@ -18,9 +18,11 @@ pub(super) const HOLDERS_MAX: usize = 32;
 
 impl Clients {
     pub(crate) fn report(&self) -> ClientsReport {
-        let (mut holders, now) = (Vec::from_iter(self.open_connections()), self.now());
+        let mut holders = Vec::from_iter(self.open_connections());
+        let now = self.now();
         let mut report = ClientsReport::default();
-        (report.now_ms, report.recent_ms) = (now.wall_ms, now.span_ms(RECENT));
+        report.now_ms = now.wall_ms;
+        report.recent_ms = now.span_ms(RECENT);
         report.started_ms = now.wall_ms.saturating_sub(now.uptime_ms);
         report.ports = self.ports().into_iter().map(|(stats, _)| stats).collect();
         let mut clients: BTreeMap<_, _> = {
@@ -60,10 +62,14 @@ impl Clients {
 
     /// Each port's connections, and its traffic up to the last collection.
     pub(crate) fn ports(&self) -> Vec<(PortStats, Traffic)> {
-        let (max, now, ledger) = (self.connections_max(), self.now(), lock(&self.ledger));
+        let max = self.connections_max();
+        let now = self.now();
+        let ledger = lock(&self.ledger);
         let ports = ledger.ports.iter().map(|(&port, counts)| {
             let mut stats = PortStats::default();
-            (stats.port, stats.open, stats.accepted) = (port, counts.open, counts.accepted);
+            stats.port = port;
+            stats.open = counts.open;
+            stats.accepted = counts.accepted;
             if port != Port::Quic {
                 stats.max = Some(max as u64);
                 stats.is_capped_by_descriptors = max < self.connections_max.load(Relaxed);
@@ -76,7 +82,8 @@ impl Clients {
     }
 
     fn stats(&self, window: &Window<Counts>, now: Moment) -> ClientStats {
-        let (recent, mut rate) = (window.sum(RECENT, now), window.sum(CURRENT, now).traffic);
+        let recent = window.sum(RECENT, now);
+        let mut rate = window.sum(CURRENT, now).traffic;
         for count in [
             &mut rate.requests,
             &mut rate.errors,
@@ -90,7 +97,9 @@ impl Clients {
             *count = count.saturating_mul(1_000_000) / now.span_ms(CURRENT);
         }
         let mut stats = ClientStats::default();
-        (stats.total, stats.recent, stats.per_kilosecond) = (window.total.traffic, recent.traffic, rate);
+        stats.total = window.total.traffic;
+        stats.recent = recent.traffic;
+        stats.per_kilosecond = rate;
         stats.latency = recent.histogram();
         stats.bucket = self.bucket_name(recent.bucket);
         stats.last_ms = window.last_ms;
@@ -110,14 +119,17 @@ impl Clients {
         errors.code = key.code.to_string();
         errors.bucket = self.bucket_name(key.bucket);
         errors.command = key.command.map(str::to_lowercase);
-        (errors.total, errors.recent, errors.last_ms) =
-            (window.total, window.sum(RECENT, now), window.last_ms);
+        errors.total = window.total;
+        errors.recent = window.sum(RECENT, now);
+        errors.last_ms = window.last_ms;
         errors
     }
 }
 
 fn occurrences(window: &Window<u64>, now: Moment) -> Occurrences {
     let mut counts = Occurrences::default();
-    (counts.total, counts.recent, counts.last_ms) = (window.total, window.sum(RECENT, now), window.last_ms);
+    counts.total = window.total;
+    counts.recent = window.sum(RECENT, now);
+    counts.last_ms = window.last_ms;
     counts
 }

@@ -76,7 +76,9 @@ impl SlowLog {
         }
         *last_id += 1;
         let mut entry = describe();
-        (entry.id, entry.at_ms, entry.total_us) = (*last_id, at_ms, total_us);
+        entry.id = *last_id;
+        entry.at_ms = at_ms;
+        entry.total_us = total_us;
         let entry = Arc::new(entry);
         slowest.push(Arc::clone(&entry));
         slowest.sort_by_key(|entry| Reverse(entry.total_us));
@@ -89,8 +91,9 @@ impl SlowLog {
         let times = query.from_ms..query.to_ms.unwrap_or(u64::MAX);
         let mut found: Vec<_> = {
             let entries = lock(&self.entries);
-            (page.cursor, page.total, page.threshold_us) =
-                (entries.last_id, entries.total, self.threshold_us());
+            page.cursor = entries.last_id;
+            page.total = entries.total;
+            page.threshold_us = self.threshold_us();
             let all = entries.history.iter().flat_map(|second| &second.slowest).chain(&entries.latest);
             all.filter(|entry| entry.id > query.after && times.contains(&entry.at_ms)).cloned().collect()
         };

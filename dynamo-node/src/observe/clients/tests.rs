@@ -46,8 +46,8 @@ fn among_10000_clients_the_heavy_ones_are_named_and_the_totals_are_exact() {
 
 #[test]
 fn an_application_on_10000_addresses_keeps_its_name() {
-    let (clients, shop) =
-        (Clients::new(name("node"), watch::channel(None).1), Credential::Token(name("shop")));
+    let clients = Clients::new(name("node"), watch::channel(None).1);
+    let shop = Credential::Token(name("shop"));
     let connect =
         |address: u32| clients.connect(shop.clone(), (Ipv4Addr::from(address), 1).into(), Port::Redis);
     let open: Vec<_> = (0..10_000).map(connect).collect();
@@ -84,7 +84,8 @@ fn latencies_are_rounded_up_to_round_numbers() {
 
 #[test]
 fn a_burst_of_slow_requests_keeps_its_slowest_and_the_earlier_seconds() {
-    let (log, mut query) = (SlowLog::new(0), SlowLogQuery::default());
+    let log = SlowLog::new(0);
+    let mut query = SlowLogQuery::default();
     log.add(500, 7, SlowRequest::default);
     for number in 0..60_000 {
         log.add(1_000 + number, if number == 999 { 900 } else { 100 }, SlowRequest::default);
@@ -97,14 +98,17 @@ fn a_burst_of_slow_requests_keeps_its_slowest_and_the_earlier_seconds() {
         [7, 100, 100, 900]
     );
     log.add(70_000, 8, SlowRequest::default);
-    (query.to_ms, query.after) = (None, all.cursor);
+    query.to_ms = None;
+    query.after = all.cursor;
     assert_eq!(log.page(&query).entries.len(), 1);
 }
 
 #[test]
 fn a_token_gets_its_rate_however_it_batches() {
     for cost in [1, 7, 500] {
-        let (tokens, start, rate) = (Tokens::default(), Instant::now(), NonZeroU32::new(100).unwrap());
+        let tokens = Tokens::default();
+        let start = Instant::now();
+        let rate = NonZeroU32::new(100).unwrap();
         let take =
             |rate, ms| tokens.take(&name("shop"), rate, cost, start + Duration::from_millis(ms)).is_ok();
         let served: u32 = (0..=60_000).filter(|&ms| take(rate, ms)).map(|_| cost).sum();

@@ -160,7 +160,9 @@ impl Monitor {
     /// Records a peer's machine description. Returns an audit message, to follow the peer's name, if it
     /// started or finished a rebuild.
     pub(crate) fn on_machine(&mut self, node: NodeId, machine: Machine) -> Option<String> {
-        let (loss, pid, history) = (machine.loss, machine.pid, self.peers.get_mut(&node)?);
+        let loss = machine.loss;
+        let pid = machine.pid;
+        let history = self.peers.get_mut(&node)?;
         let before = history.machine.replace(machine);
         // A restored node raises its boot number without restarting, and in a container every start has the
         // same pid.
@@ -218,7 +220,8 @@ impl Monitor {
         (count, total_us): (u64, u64),
         pending_ms: u64,
     ) {
-        let (at_ms, store) = (ms(now), &status.store);
+        let at_ms = ms(now);
+        let store = &status.store;
         self.observe_peers(at_ms, status);
         if self.machine.loss.is_none() && status.partitions_compared == status.partitions_owned {
             // The node has caught up, so a later loss is unrelated to how the store was opened.

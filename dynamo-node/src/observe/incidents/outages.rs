@@ -46,7 +46,8 @@ impl Outages {
         link.outages = recent
             .map(|outage| Outage::new(outage.kind, wall(outage.from_ms), outage.until_ms.map(&wall)))
             .collect();
-        (link.outages_total, link.crashes_total) = (self.unreachable, self.crashes);
+        link.outages_total = self.unreachable;
+        link.crashes_total = self.crashes;
     }
 
     fn add(&mut self, outage: Outage) {

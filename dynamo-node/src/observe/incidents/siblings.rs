@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn throttled_scan_uses_short_pages_and_pauses() {
-        let (mut sibling_scan, at) = (SiblingScan::default(), |ms| Instant::default().plus_ms(ms));
+        let mut sibling_scan = SiblingScan::default();
+        let at = |ms| Instant::default().plus_ms(ms);
         let limit = |sibling_scan: &mut SiblingScan, is_throttled, ms| {
             Some(sibling_scan.next(9, is_throttled, at(ms))?.limit)
         };

@@ -253,7 +253,8 @@ mod tests {
         let mut telemetry = Telemetry::new();
         telemetry.run(0..1_000);
         let page = |resolution| telemetry.archive.page(Since { resolution, start: Start::Oldest });
-        let (seconds, tens) = (page(Resolution::Second), page(Resolution::Ten));
+        let seconds = page(Resolution::Second);
+        let tens = page(Resolution::Ten);
         assert_eq!((seconds.oldest, seconds.newest), (101, 1_000));
         assert_eq!((tens.oldest, tens.newest), (1, 100));
         let packed = [&seconds, &tens].into_iter().flat_map(|page| &page.samples);

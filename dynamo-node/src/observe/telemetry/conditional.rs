@@ -73,7 +73,8 @@ pub(crate) fn text(total: &ConditionalStats) -> String {
     page.single("dynamo_conditional_queued_total", "counter", help, queued);
     let help = "Times that a request's round was preempted by another proposer.";
     page.single("dynamo_conditional_retries_total", "counter", help, retries);
-    let (name, mut times) = ("dynamo_conditional_duration_seconds", totals::Latencies::default());
+    let name = "dynamo_conditional_duration_seconds";
+    let mut times = totals::Latencies::default();
     times.add(latency);
     page.family(name, "histogram", "Latency of conditional and linearizable requests.");
     page.histogram(name, &[], &times);
@@ -86,7 +87,8 @@ mod tests {
 
     #[test]
     fn a_request_leaves_the_recent_window_and_stays_in_the_metrics() {
-        let (mut counts, mut sums) = (Counts::default(), Conditional::default());
+        let mut counts = Counts::default();
+        let mut sums = Conditional::default();
         counts.record(Decision::NotMet, true, 2, 900);
         sums.add(&counts.into_stats());
         assert_eq!((sums.report.recent.not_met, sums.report.window_ms), (1, 1_000));

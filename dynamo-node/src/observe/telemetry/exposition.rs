@@ -189,11 +189,12 @@ fn maintenance(page: &mut Page, totals: &Totals) {
     let comparisons = state.comparisons.len() as u64;
     gauge("comparisons", "Anti-entropy sessions in progress (reports at most 32).", comparisons);
     let oldest_ms = state.comparisons.iter().map(|comparison| comparison.age_ms).max().unwrap_or(0);
-    let (name, help) =
-        ("dynamo_comparison_age_seconds", "Age of the oldest anti-entropy session in progress.");
+    let name = "dynamo_comparison_age_seconds";
+    let help = "Age of the oldest anti-entropy session in progress.";
     page.single(name, "gauge", help, &seconds(oldest_ms.saturating_mul(1_000)));
     page.single("dynamo_compactions_total", "counter", "Compactions completed.", &compaction.ended);
-    let (name, help) = ("dynamo_compaction_seconds_total", "Time spent in completed compactions.");
+    let name = "dynamo_compaction_seconds_total";
+    let help = "Time spent in completed compactions.";
     page.single(name, "counter", help, &seconds(compaction.ended_ms.saturating_mul(1_000)));
 }
 

@@ -42,7 +42,8 @@ impl History {
 
     /// The samples from `start` on, up to the page size limit.
     pub(super) fn page(&self, node: NodeId, boot: Boot, start: Start) -> Page {
-        let (oldest, newest) = (number(self.samples.front()), number(self.samples.back()));
+        let oldest = number(self.samples.front());
+        let newest = number(self.samples.back());
         let first = self.first(boot, start);
         let mut bytes = 0;
         let fits = |packed: &&Packed| {

@@ -134,7 +134,8 @@ impl TrackedKey {
         // Copy the key, which would otherwise keep its whole network frame alive.
         let first: Box<[u8]> = key.get(..KEY_BYTES_MAX).unwrap_or(key).into();
         let key_bytes = u32::try_from(key.len()).unwrap_or(u32::MAX);
-        let (token, bucket) = (row.token(), row.bucket());
+        let token = row.token();
+        let bucket = row.bucket();
         Self { token, bucket, key: first, key_bytes, operations: 0, puts: 0, bytes: 0 }
     }
 
@@ -236,7 +237,8 @@ mod tests {
         let top = hottest.top();
         assert_eq!(top[0].token, row(5_000).token());
         // The key's first operations came before it entered the list.
-        let (puts, operations) = (top[0].puts_per_kilosecond, top[0].per_kilosecond);
+        let puts = top[0].puts_per_kilosecond;
+        let operations = top[0].per_kilosecond;
         assert!((operations * 99 / 100..=operations).contains(&puts), "{puts} of {operations}");
         assert_eq!(top.len(), 1, "ten operations half a minute ago: {top:?}");
         (0..60).for_each(|_| hottest.decay());

@@ -48,7 +48,8 @@ impl Window {
 
     /// A report with only the traffic.
     pub(crate) fn report(&self, ring_version: u64, seconds: u32) -> LoadReport {
-        let (mut report, mut sum) = (LoadReport::default(), ByPartition::default());
+        let mut report = LoadReport::default();
+        let mut sum = ByPartition::default();
         for second in self.seconds.iter().take(seconds as usize).filter(|_| self.ring_version == ring_version)
         {
             report.seconds += 1;

@@ -131,7 +131,8 @@ impl Recorder {
         // Cap the decay steps: after a long pause, no key is still hot anyway.
         (self.second..second).take(100).for_each(|_| self.hottest.decay());
         self.gap_seconds = second - self.second - 1;
-        (self.second, self.began_ms) = (second, began_ms(now));
+        self.second = second;
+        self.began_ms = began_ms(now);
         let conditional = std::mem::take(&mut self.conditional).into_stats();
         let conditional_buckets = std::mem::take(&mut self.conditional_buckets);
         Some(Second { live, sample, conditional, conditional_buckets, partitions: self.partitions.take() })
@@ -193,13 +194,16 @@ pub(super) mod tests {
     /// A put of ten bytes.
     pub(in crate::observe::telemetry) fn answered(key: &str, after_us: u64) -> Measure {
         let row = Row::new(BucketId(1), Key::new(key.to_owned()).unwrap());
-        let (kind, ending, token) = (Kind::Put, Ending::Done, row.token());
+        let kind = Kind::Put;
+        let ending = Ending::Done;
+        let token = row.token();
         Measure::Answered { kind, ending, token, partition: PartitionId(0), row, bytes: 10, after_us }
     }
 
     #[test]
     fn a_vote_is_load_but_no_quorum_response() {
-        let (mut recorder, node) = (Recorder::new(at_ms(0)), NodeId(7));
+        let mut recorder = Recorder::new(at_ms(0));
+        let node = NodeId(7);
         recorder.measure(&Measure::Served { kind: Kind::Put, partition: PartitionId(0), node, after_us: 80 });
         let sample = recorder.roll(at_ms(1_000)).unwrap().into_sample();
         assert_eq!((sample.peers[0].puts.latencies.count(), sample.puts.ranks.len()), (1, 0));
@@ -209,7 +213,8 @@ pub(super) mod tests {
     fn roll_returns_and_resets_measurements() {
         let mut recorder = Recorder::new(at_ms(0));
         recorder.measure(&answered("cart", 100));
-        let (kind, node) = (Kind::Put, NodeId(7));
+        let kind = Kind::Put;
+        let node = NodeId(7);
         recorder.measure(&Measure::Counted {
             kind,
             partition: PartitionId(0),
@@ -235,7 +240,8 @@ pub(super) mod tests {
         let [mut whole, mut one, mut other] = [(); 3].map(|()| Recorder::new(at_ms(0)));
         for number in 0..60_u8 {
             let part = if number % 3 == 0 { &mut one } else { &mut other };
-            let (after_us, node) = (u64::from(number) * 50, NodeId((number % 4).into()));
+            let after_us = u64::from(number) * 50;
+            let node = NodeId((number % 4).into());
             let counted = Measure::Counted {
                 kind: Kind::Get,
                 partition: PartitionId(0),

@@ -135,15 +135,20 @@ pub(super) mod tests {
     /// A snapshot of a node at metadata version 5, with the given peers.
     pub(in crate::observe::telemetry) fn observed(peers: Vec<PeerLink>) -> Observed {
         let mut status = NodeReport::default();
-        (status.whoami.state_version, status.peers, status.store.disk_free_bytes) = (Some(5), peers, 9);
-        (status.partitions_owned, status.partitions_compared) = (3, 2);
+        status.whoami.state_version = Some(5);
+        status.peers = peers;
+        status.store.disk_free_bytes = 9;
+        status.partitions_owned = 3;
+        status.partitions_compared = 2;
         Observed { status, ring_version: 4, calls_under_way: 6, ..Observed::default() }
     }
 
     fn peer(node: u64, liveness: Liveness, hints: u64, state_version: u64) -> PeerLink {
         let mut peer = PeerLink::new(NodeId(node), String::new());
-        (peer.liveness, peer.since_ms, peer.hints, peer.state_version) =
-            (liveness, 7, hints, Some(state_version));
+        peer.liveness = liveness;
+        peer.since_ms = 7;
+        peer.hints = hints;
+        peer.state_version = Some(state_version);
         peer
     }
 
@@ -157,9 +162,11 @@ pub(super) mod tests {
     fn counters_are_per_second_deltas() {
         let mut sampler = StateSampler::default();
         let mut first = observed(Vec::new());
-        (first.status.counters.gets, first.envelopes_dropped) = (10, 3);
+        first.status.counters.gets = 10;
+        first.envelopes_dropped = 3;
         let mut second = first.clone();
-        (second.status.counters.gets, second.envelopes_dropped) = (14, 3);
+        second.status.counters.gets = 14;
+        second.envelopes_dropped = 3;
         let first = sampled(&mut sampler, 0, first);
         let second = sampled(&mut sampler, 1_000, second);
         assert_eq!((first.counters.gets, first.envelopes_dropped), (10, 3));

@@ -37,7 +37,8 @@ impl Sources {
             let shares = self.assign(state, &qualities);
             let requests: Vec<_> =
                 shares.iter().map(|(&node, share)| self.fetch_usage(state, node, share.clone())).collect();
-            let (answers, mut is_final) = (join_all(requests).await, true);
+            let answers = join_all(requests).await;
+            let mut is_final = true;
             for (&node, answer) in shares.keys().zip(&answers) {
                 let quality = match answer {
                     None => Quality::Unavailable,

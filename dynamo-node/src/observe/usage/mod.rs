@@ -120,7 +120,8 @@ impl UsageService {
     pub(crate) fn refusal(&self, state: &ClusterState, request: &Request) -> Option<Failure> {
         let id = growing_bucket(request)?;
         let quota = Some(state.options_of(id).quota).filter(|quota| quota.is_set())?;
-        let (name, latest) = (&state.buckets.get(&id)?.name, self.latest.borrow());
+        let name = &state.buckets.get(&id)?.name;
+        let latest = self.latest.borrow();
         let index = latest.buckets.binary_search_by(|bucket| bucket.name.cmp(name)).ok()?;
         quota.check(name, latest.buckets.get(index).filter(|bucket| bucket.id == id)?.usage).err()
     }

@@ -49,7 +49,8 @@ impl DataDir {
     pub(crate) fn take(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, OpenError> {
         files::create_directory(path, 0o700).map_err(OpenError::at(path))?;
         let owner = format!("cluster {cluster}\nnode {node}\n");
-        let (protocol, watermark) = (AtomicU16::new(Protocol::FIRST.number()), SyncWatermark::default());
+        let protocol = AtomicU16::new(Protocol::FIRST.number());
+        let watermark = SyncWatermark::default();
         let directory = Self { path: path.to_owned(), owner, protocol, watermark, _lock: Lock::take(path)? };
         let found = directory.read("FORMAT")?;
         let is_ours = |protocol: &Protocol| found.as_ref() == Some(&directory.identity(*protocol));

@@ -43,7 +43,8 @@ impl Unrecovered {
     }
 
     pub(crate) fn save(&self, directory: &DataDir) -> Result<(), OpenError> {
-        let (mut saved, current) = (lock(&self.saved), self.get());
+        let mut saved = lock(&self.saved);
+        let current = self.get();
         if current != *saved {
             directory.replace(FILE, format!("{}\n", serde_json::json!(current)))?;
             *saved = current;
@@ -53,7 +54,8 @@ impl Unrecovered {
 
     /// Forgets the loss, unless it grows meanwhile.
     pub(crate) fn acknowledge(&self, directory: &DataDir) -> Result<(), OpenError> {
-        let (mut saved, acknowledged) = (lock(&self.saved), self.get());
+        let mut saved = lock(&self.saved);
+        let acknowledged = self.get();
         directory.remove(FILE)?;
         *saved = None;
         lock(&self.current).take_if(|loss| Some(&*loss) == acknowledged.as_ref());

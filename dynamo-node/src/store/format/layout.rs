@@ -128,7 +128,8 @@ const KEY_FRONT_BYTES: usize = 11;
 
 /// An entry of the key index, or the start of those with a prefix.
 pub(crate) fn key_entry(bucket: BucketId, segment: u16, key: &[u8]) -> ByteView {
-    let ([high, low], mut front) = (segment.to_be_bytes(), [0; KEY_FRONT_BYTES]);
+    let [high, low] = segment.to_be_bytes();
+    let mut front = [0; KEY_FRONT_BYTES];
     let parts = KEY.iter().copied().chain(bucket.0.to_be_bytes()).chain([high, low]);
     front.iter_mut().zip(parts).for_each(|(byte, part)| *byte = part);
     ByteView::fused(&front, key)
@@ -167,7 +168,8 @@ pub(crate) fn keys_of(kind: &[u8]) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
 
 /// The key of a row under a prefix.
 pub(crate) fn key_after(prefix: &[u8], row: &Row) -> Vec<u8> {
-    let (token, bucket) = (row.token().0.to_be_bytes(), row.bucket().0.to_be_bytes());
+    let token = row.token().0.to_be_bytes();
+    let bucket = row.bucket().0.to_be_bytes();
     [prefix, &token, &bucket, row.key().as_bytes()].concat()
 }
 

@@ -68,7 +68,8 @@ struct Entry {
 impl Entry {
     /// Layout in bytes: number 8, range count 1, ranges (id 1, records 8, bytes 8), leaves (id 4, sum 16).
     fn decode(mut row: &[u8]) -> Option<Self> {
-        let (number, ranges) = (row.try_get_u64().ok()?, row.try_get_u8().ok()?);
+        let number = row.try_get_u64().ok()?;
+        let ranges = row.try_get_u8().ok()?;
         let mut entry = Self { number, leaves: Vec::new(), sizes: Vec::new() };
         for _ in 0..ranges {
             let range = row.try_get_u8().ok()?;
@@ -99,7 +100,8 @@ impl Default for LeafLog {
 impl LeafLog {
     /// Replays the log.
     pub(crate) fn read(engine: &Engine) -> Result<Self, String> {
-        let (mut leaf_log, mut entries) = (Self::default(), BTreeMap::new());
+        let mut leaf_log = Self::default();
+        let mut entries = BTreeMap::new();
         for kind in [layout::LEAF, layout::RANGE, layout::LEAF_LOG] {
             for entry in engine.range(Space::Index, layout::keys_of(kind)) {
                 let (key, value) = entry.map_err(|error| error.to_string())?;
@@ -176,16 +178,18 @@ impl LeafLog {
         if leaves.is_empty() && sizes.is_empty() {
             return rows;
         }
-        let (slot, mut tail) = (SLOTS + self.tail.rows, std::mem::take(&mut self.tail));
+        let slot = SLOTS + self.tail.rows;
+        let mut tail = std::mem::take(&mut self.tail);
         tail.add(leaves, sizes);
         // Half an entry, so that the batch which ends the tail usually fits too.
         if self.has_tail && next > 0 && tail.leaves.len().max(tail.ranges.len()) <= CHANGES_MAX / 2 {
             self.tail = tail;
-            let (leaves, ranges) =
-                (leaves.iter().map(|&(leaf, _)| leaf), sizes.iter().map(|&(range, _)| range));
+            let leaves = leaves.iter().map(|&(leaf, _)| leaf);
+            let ranges = sizes.iter().map(|&(range, _)| range);
             return Rows::from([self.encode(slot, next, leaves, ranges)]);
         }
-        let (mut leaves, mut ranges) = (tail.leaves.chunks(CHANGES_MAX), tail.ranges.chunks(CHANGES_MAX));
+        let mut leaves = tail.leaves.chunks(CHANGES_MAX);
+        let mut ranges = tail.ranges.chunks(CHANGES_MAX);
         while leaves.len() > 0 || ranges.len() > 0 {
             rows.extend([self.entry(leaves.next().unwrap_or_default(), ranges.next().unwrap_or_default())]);
         }

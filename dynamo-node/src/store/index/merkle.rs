@@ -27,7 +27,8 @@ impl Leaves {
 
     /// The wrapping sum of an inclusive range of leaves.
     pub(crate) fn sum(&self, first: u32, last: u32) -> u128 {
-        let (first, last) = (first as usize, last as usize);
+        let first = first as usize;
+        let last = last as usize;
         let mut sum: u128 = 0;
         for (number, run) in self.0.iter().enumerate() {
             let begin = number * STRIPE_LEAVES;

@@ -53,7 +53,8 @@ pub(crate) fn derive(engine: &Engine, forgets_epochs: bool) -> EngineResult<()> 
     }
     writing.commit(Durability::Buffered)?;
 
-    let (mut leaves, mut sizes) = (vec![0_u128; LEAVES as usize], vec![RangeSize::default(); RANGES]);
+    let mut leaves = vec![0_u128; LEAVES as usize];
+    let mut sizes = vec![RangeSize::default(); RANGES];
     let mut records = 0_u64;
     for row in engine.range(Space::Objects, ..) {
         let (key, value) = row?;

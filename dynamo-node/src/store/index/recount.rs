@@ -104,7 +104,8 @@ pub(crate) fn arc_of(first: &[u8], last: &[u8]) -> TokenRange {
 
 /// The key range of an index block within a prefix, with the prefix stripped. `None` if they do not overlap.
 pub(crate) fn part_of(block: &CorruptBlock, kind: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
-    let (first, last) = (block.first(), block.last());
+    let first = block.first();
+    let last = block.last();
     let from = match first.strip_prefix(kind) {
         Some(rest) => rest.to_vec(),
         None if first < kind => Vec::new(),

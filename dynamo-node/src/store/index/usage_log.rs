@@ -53,8 +53,8 @@ impl UsageLog {
 
     /// Advances a partition's counts from one Merkle root to another. Returns whether it could.
     pub(crate) fn replay(&self, partition: PartitionId, from: u128, to: u128, counts: &mut ByBucket) -> bool {
-        let (entries, mut missing) =
-            (self.0.get(&partition).map_or(&[][..], Vec::as_slice), low_half(to.wrapping_sub(from)));
+        let entries = self.0.get(&partition).map_or(&[][..], Vec::as_slice);
+        let mut missing = low_half(to.wrapping_sub(from));
         let mut since = Vec::new();
         for entry in entries {
             if missing == 0 {

@@ -49,7 +49,8 @@ impl StoreState {
         let mut overlaid =
             self.overlaid(&ScanRange::objects(range.first, range.last, None), |overlay| &overlay.objects);
         overlaid.retain(|row, _| filter.matches(row));
-        let (mut keys, mut until) = (Keys::new(), range.last);
+        let mut keys = Keys::new();
+        let mut until = range.last;
         for &bucket in &filter.buckets {
             let found =
                 self.committed_keys(bucket, &filter.prefix, TokenRange { last: until, ..range }, limit)?;
@@ -98,7 +99,8 @@ impl StoreState {
         range: TokenRange,
         limit: usize,
     ) -> Option<IndexedKeys> {
-        let (first, last) = (segment_of(range.first), segment_of(range.last));
+        let first = segment_of(range.first);
+        let last = segment_of(range.last);
         let end = layout::beyond(&layout::key_entry(bucket, last, prefix));
         let read_at = self.keys.commits();
         let mut cursor = Cursor {
@@ -127,7 +129,8 @@ impl StoreState {
             };
             let start = segment.keys.partition_point(|(row, _)| row.token() < range.first);
             let stop = segment.keys.partition_point(|(row, _)| row.token() <= range.last);
-            let (stop, length) = (stop.min(start.saturating_add(limit - found.len())), segment.keys.len());
+            let stop = stop.min(start.saturating_add(limit - found.len()));
+            let length = segment.keys.len();
             if !is_cached && stop < length {
                 self.keys.keep(Arc::clone(&segment));
             }

@@ -84,11 +84,13 @@ impl RowCache {
         let mut state = self.lock();
         *state.changes(row) += 1;
         // Update in place, or a hot key would keep rotating the generations.
-        let (Generations { new, new_bytes, .. }, half) = (&mut *state, self.bytes_max / 2);
+        let Generations { new, new_bytes, .. } = &mut *state;
+        let half = self.bytes_max / 2;
         if let Some((here, object)) = new.get_mut(row).zip(object) {
             let bytes = *new_bytes + weight(object) - weight(here);
             if bytes <= half {
-                (*here, *new_bytes) = (object.clone(), bytes);
+                *here = object.clone();
+                *new_bytes = bytes;
                 return;
             }
         }

@@ -125,7 +125,8 @@ impl StoreState {
     ) -> Result<Vec<(Row, B)>, Corrupt> {
         let Some(keys) = range.keys() else { return Ok(Vec::new()) };
         let suspect = keys.clone();
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         for entry in self.engine.range(range.space, keys) {
             if found.len() >= limit || bytes >= bytes_max {
                 break;

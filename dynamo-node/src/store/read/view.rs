@@ -111,7 +111,8 @@ impl StoreState {
             Err(missed) => missed,
         };
         let Some(bytes) = committed(&layout::lookup_key(row))? else { return Ok(None) };
-        let (record, hash) = (encoding::decode_record(&bytes)?, encoding::decode_hash(&bytes)?);
+        let record = encoding::decode_record(&bytes)?;
+        let hash = encoding::decode_hash(&bytes)?;
         let object = CachedObject { record, hash, bytes: encoding::record_bytes(bytes.len()) };
         if fills_cache {
             row_cache.fill(&missed, row, &object);

@@ -23,7 +23,8 @@ const READ_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Derives the lost rows from objects. Purge epochs come back from peers. If the node state is lost, the
 /// incarnation is deleted too, so that recovery reports data loss.
 pub(crate) fn from_objects(engine: &Engine, blocks: &Affected) -> EngineResult<Rows> {
-    let (mut rows, mut leaf_log) = (Rows::new(), LeafLog::default());
+    let mut rows = Rows::new();
+    let mut leaf_log = LeafLog::default();
     if have_part(blocks, layout::RANGE) || have_part(blocks, layout::LEAF_LOG) {
         (0..=u8::MAX).try_for_each(|range| count_range(engine, range, &mut leaf_log))?;
         rows.extend(leaf_log.plain_rows(std::iter::empty(), 0..=u8::MAX));

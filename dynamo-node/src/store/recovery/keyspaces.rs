@@ -67,7 +67,8 @@ impl<'a> Keyspaces<'a> {
 
     /// Repairs or replaces each keyspace that fails to open. Returns whether there was one.
     pub(crate) fn replace_unreadable(&self, losses: &mut DataLoss<'_>) -> Result<bool, OpenError> {
-        let (numbers, mut is_any) = (self.numbers(losses)?, false);
+        let numbers = self.numbers(losses)?;
+        let mut is_any = false;
         for space in Space::ALL {
             let dir = self.folder_of(&numbers, space)?;
             if check(&dir).is_err() {

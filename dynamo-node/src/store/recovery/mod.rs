@@ -227,7 +227,8 @@ fn with_index(
         }
         Err(reason) => {
             tracing::warn!(reason, "the index is unreadable; rebuilding it");
-            let (rows, folder) = (readable(&engine), engine.path(Space::Index));
+            let rows = readable(&engine);
+            let folder = engine.path(Space::Index);
             // The journal keeps them if a crash comes before the next commit. The corruption may have failed
             // the engine, so this is only an attempt.
             _ = engine.commit(rows.clone(), Durability::Synced);

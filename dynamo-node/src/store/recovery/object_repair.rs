@@ -67,7 +67,8 @@ pub(crate) fn drop_objects(
     rows.extend([keys::invalidation()]);
     commit(rows)?;
     blocks::patch(engine, Space::Objects, blocks, &commit)?;
-    let (mut rows, mut sums) = (Rows::new(), BTreeMap::new());
+    let mut rows = Rows::new();
+    let mut sums = BTreeMap::new();
     for (block, _) in blocks {
         let arc = arc_of(block);
         rows.extend(recount::stale_entries(engine, arc)?);

@@ -148,7 +148,8 @@ impl Repair {
         let mut node = self.node();
         node.has_lost &= !persisted.lacks_data;
         persisted.lacks_data |= node.has_lost;
-        (node.persisted, node.is_boot_stored) = (Some(persisted.clone()), true);
+        node.persisted = Some(persisted.clone());
+        node.is_boot_stored = true;
     }
 
     /// Records an imminent loss, and returns the node state to persist for it.
@@ -287,7 +288,8 @@ impl StoreState {
         };
         self.repair.repairs.fetch_add(1, Relaxed);
         for (block, _) in blocks {
-            let (table, space) = (block.path(), space.name());
+            let table = block.path();
+            let space = space.name();
             tracing::warn!(name: HAS_FINDING, %table, space, "discarded a corrupt block: {refilled}");
         }
         Ok(())

@@ -182,7 +182,9 @@ fn a_refused_operation_fails_at_once_and_changes_nothing() {
     let dir = fresh_dir();
     let mut script = Script::new(9);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let (mut outdated, mut behind, mut too_large) = (0, 0, 0);
+    let mut outdated = 0;
+    let mut behind = 0;
+    let mut too_large = 0;
     for _ in 0..1_500 {
         let op = script.any_op();
         let before = script.model.rows();

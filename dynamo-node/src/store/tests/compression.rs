@@ -16,7 +16,8 @@ use crate::store::format::layout::Space;
 
 /// Writes shopping carts in JSON, at about 80 bytes an item.
 fn write_carts(fixture: &mut Fixture, numbers: Range<u64>, items: usize) {
-    let (mut script, mut tickets) = (Script::new(numbers.start), Vec::new());
+    let mut script = Script::new(numbers.start);
+    let mut tickets = Vec::new();
     for number in numbers {
         let item = |_| {
             let [sku, quantity, price] = [1_000_000, 5, 9_999].map(|limit| script.draw() % limit);
@@ -26,7 +27,8 @@ fn write_carts(fixture: &mut Fixture, numbers: Range<u64>, items: usize) {
         };
         let items: Vec<_> = (0..items).map(item).collect();
         let cart = format!(r#"{{"user": {number}, "items": [{}]}}"#, items.join(", "));
-        let (mut record, write) = (Record::default(), write(script.draw().into(), cart.into_bytes()));
+        let mut record = Record::default();
+        let write = write(script.draw().into(), cart.into_bytes());
         record.mint(write, &mut Minter::new(Actor(script.draw())), Actor(0), &Bounds::NONE).unwrap();
         let merge = OpKind::Merge { record: Arc::new(record), purge_epoch: 0 };
         tickets.push(fixture.submit(StoreOp::Row(op(&row(&format!("cart:{number}")), merge))));
@@ -48,7 +50,8 @@ fn json_takes_less_than_half_its_size_from_the_first_flush() {
         let dir = fresh_dir();
         let mut fixture = open_in(Protocol::NEWEST, dir.path(), unlimited()).unwrap();
         write_carts(&mut fixture, 0..1_000, items);
-        let (on_disk, stored) = (flush(&fixture), fixture.store.status().stored_bytes);
+        let on_disk = flush(&fixture);
+        let stored = fixture.store.status().stored_bytes;
         assert!(on_disk * 2 < stored, "{on_disk} of {stored} bytes");
     }
 }
@@ -60,7 +63,8 @@ fn an_old_store_is_compressed_only_after_its_format_is_raised() {
         let mut fixture = open_in(protocol, dir.path(), unlimited()).unwrap();
         // Large enough for fjall's default journal compression.
         write_carts(&mut fixture, 0..100, 100);
-        let (state, stored) = (Arc::clone(&fixture.store.state), fixture.store.status().stored_bytes);
+        let state = Arc::clone(&fixture.store.state);
+        let stored = fixture.store.status().stored_bytes;
         let mut tail = [0; 64];
         let journal = std::fs::File::open(journal(dir.path())).unwrap();
         std::os::unix::fs::FileExt::read_exact_at(&journal, &mut tail, stored).unwrap();

@@ -334,7 +334,8 @@ fn a_store_opens_wherever_its_manifest_is_corrupt() {
     let manifest = folder.join(format!("v{newest}"));
     let bytes = fs::read(intact.path().join(&manifest)).unwrap();
     for at in (0..bytes.len()).step_by(8) {
-        let (dir, mut corrupted) = (fresh_dir(), bytes.clone());
+        let dir = fresh_dir();
+        let mut corrupted = bytes.clone();
         copy_dir(intact.path(), dir.path());
         corrupted.iter_mut().skip(at).take(8).for_each(|byte| *byte = 0x5a);
         fs::write(dir.path().join(&manifest), corrupted).unwrap();

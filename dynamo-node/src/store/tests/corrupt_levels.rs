@@ -27,7 +27,8 @@ struct Layers {
 impl Layers {
     /// Makes `count` random writes and deletes in one key range. Keys may repeat.
     fn write(&mut self, count: u64) {
-        let (first, width) = (self.script.draw() % KEYS, 1 + self.script.draw() % KEYS);
+        let first = self.script.draw() % KEYS;
+        let width = 1 + self.script.draw() % KEYS;
         for _ in 0..count {
             let key = ByteView::from(((first + self.script.draw() % width) % KEYS).to_be_bytes().repeat(3));
             let repeats = if self.script.one_in(10) { 1_000 } else { 10 };

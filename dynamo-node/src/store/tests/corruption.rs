@@ -119,7 +119,8 @@ fn open_changed(dir: &Path, change: impl FnOnce(&Path)) -> (TempDir, Fixture) {
 
 #[test]
 fn a_torn_last_batch_loses_no_earlier_one() {
-    let (dir, dead) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let dead = fresh_dir();
     let script = write_batches(dir.path(), 31, 40);
     let batch = crash_while_writing(dir.path(), dead.path(), vec![b'x'; 40_000]);
     let page = 4096;
@@ -137,7 +138,8 @@ fn a_torn_last_batch_loses_no_earlier_one() {
 
 #[test]
 fn crash_recovery_ignores_values_that_look_like_batches() {
-    let (dir, dead) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let dead = fresh_dir();
     let script = write_batches(dir.path(), 31, 40);
     let copied = fs::read(journal(dir.path())).unwrap();
     let value = [&copied[..*ends(&copied).last().unwrap()], b"\x03checksumFJL\x03"].concat();
@@ -243,7 +245,8 @@ fn any_flipped_bit_in_the_journal_is_detected() {
 
 #[test]
 fn a_rolled_back_database_is_detected() {
-    let (dir, old) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let old = fresh_dir();
     write_batches(dir.path(), 34, 5);
     copy_dir(dir.path(), old.path());
     for start in 2..=3 {
@@ -271,7 +274,8 @@ fn a_keyspace_without_its_current_file_keeps_its_rows() {
         });
         let names_only = keyspace == 0;
         assert_eq!(fixture.durable.recovery == Recovery::Intact, names_only, "keyspace {keyspace}");
-        let (found, wanted) = (fixture.rows(), script.model.rows());
+        let found = fixture.rows();
+        let wanted = script.model.rows();
         assert_eq!((found.objects, found.hints), (wanted.objects, wanted.hints), "keyspace {keyspace}");
         fixture.check_derived();
     }
@@ -353,7 +357,8 @@ fn a_corrupt_record_fails_only_its_own_reads() {
     let held = fixture.ask(StoreQuery::Held { row: row.clone(), partition });
     assert!(matches!(held, Err(StoreFailure::Corrupt(_))), "{held:?}");
     assert_eq!(fixture.store.damaged_records(), 1);
-    let (record, purge_epoch) = (script.foreign(&row), script.model.store.epoch(partition).raised);
+    let record = script.foreign(&row);
+    let purge_epoch = script.model.store.epoch(partition).raised;
     let (_, merged) = fixture.run(op(&row, OpKind::Merge { record: Arc::clone(&record), purge_epoch }));
     assert!(matches!(merged, Err(StoreFailure::Corrupt(_))), "{merged:?}");
     assert_eq!(fixture.store.damaged_records(), 2);
@@ -399,7 +404,8 @@ fn a_wrong_merkle_leaf_is_repaired() {
     let dir = fresh_dir();
     let script = write_batches(dir.path(), 37, 60);
     let row = script.model.store.objects.keys().next().unwrap().clone();
-    let (partition, leaf) = (arc_of(&row).0, leaf_of(row.token()));
+    let partition = arc_of(&row).0;
+    let leaf = leaf_of(row.token());
     let engine = Engine::open(&dir.path().join("db"), &StoreConfig::default()).unwrap();
     let wrong = LeafLog::read(&engine).unwrap().change(&[(leaf, 7)], &[]);
     engine.commit(wrong, Durability::Synced).unwrap();

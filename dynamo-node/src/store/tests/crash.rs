@@ -100,7 +100,8 @@ fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> (Vec<usize>, Vec
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    let (mut ran, mut acknowledged) = (Vec::new(), Vec::new());
+    let mut ran = Vec::new();
+    let mut acknowledged = Vec::new();
     for line in BufReader::new(child.stdout.take().unwrap()).split(b'\n') {
         let line = String::from_utf8(line.unwrap()).unwrap();
         // A truncated line has no full stop.
@@ -121,7 +122,9 @@ fn check_prefixes(fixture: &Fixture, seed: u64, order: &[usize], acknowledged: &
     assert_eq!((fixture.durable.boot, fixture.durable.recovery), (Boot(2), Recovery::Intact), "seed {seed}");
     fixture.check_derived();
     let ops: Vec<_> = operations(seed).take(order.iter().max().unwrap() + 1).collect();
-    let (mut model, found, mut has_passed) = (Model::default(), fixture.rows(), false);
+    let mut model = Model::default();
+    let found = fixture.rows();
+    let mut has_passed = false;
     order.iter().for_each(|&ticket| _ = model.run(ops[ticket].clone()));
     for partition in partitions().iter() {
         let is_in_partition = |token| partitions().of(token) == partition;

@@ -162,7 +162,8 @@ fn an_interrupted_first_start_is_retried() {
 fn a_corrupt_format_file_is_restored_or_explained() {
     let dir = fresh_dir();
     drop(open(dir.path(), unlimited()).unwrap());
-    let (format, watermark) = (dir.path().join("FORMAT"), dir.path().join("WITNESS"));
+    let format = dir.path().join("FORMAT");
+    let watermark = dir.path().join("WITNESS");
     let ours = fs::read_to_string(&format).unwrap();
     let damaged = [String::new(), ours.replace("node a", "node b"), ours.replace("dynamo", "dynam\u{0}")];
     for text in damaged.iter().map(Some).chain([None]) {
@@ -188,7 +189,8 @@ fn a_corrupt_format_file_is_restored_or_explained() {
 
 #[test]
 fn only_a_copy_of_a_running_store_reports_data_loss() {
-    let (dir, other) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let other = fresh_dir();
     let [live, dead, moved] = ["live", "dead", "moved"].map(|name| other.path().join(name));
     let running = open(dir.path(), unlimited()).unwrap();
     copy_dir(dir.path(), &live);

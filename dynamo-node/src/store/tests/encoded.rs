@@ -42,7 +42,8 @@ fn encoded_records_are_merged_and_persisted() {
     let first = after(Record::default(), 1, write);
     let newer = after(first.clone(), 2, |request| Write { past: first.past(), ..write(request) });
     let concurrent = after(Record::default(), 3, write);
-    let (dir, mut expected) = (fresh_dir(), Record::default());
+    let dir = fresh_dir();
+    let mut expected = Record::default();
     for record in [&first, &newer, &first, &concurrent] {
         let mut fixture = open(dir.path(), unlimited()).unwrap();
         merge(&mut fixture, Encoded::of(record));
@@ -73,7 +74,8 @@ fn a_value_dropped_by_last_writer_wins_is_reported() {
 
 #[test]
 fn malformed_records_are_refused_and_wrong_hashes_detected() {
-    let (dir, encoded) = (fresh_dir(), Encoded::of(&after(Record::default(), 1, write)));
+    let dir = fresh_dir();
+    let encoded = Encoded::of(&after(Record::default(), 1, write));
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let row = encoded.clone().into_row();
     for bytes in [&row[..40], &row[..5], &[], &[&[2], &row[1..]].concat()] {

@@ -24,7 +24,8 @@ use crate::store::{Completion, OpenError, Opened, Store, StoreConfig};
 pub(super) fn long_run_seeds() -> Range<u64> {
     let seeds = std::env::var("DYNAMO_DAMAGE_SEEDS").unwrap_or_else(|_| "2 5".to_owned());
     let (first, count) = seeds.split_once(' ').expect("two numbers");
-    let (first, count): (u64, u64) = (first.parse().unwrap(), count.parse().unwrap());
+    let first: u64 = first.parse().unwrap();
+    let count: u64 = count.parse().unwrap();
     first..first + count
 }
 
@@ -47,7 +48,10 @@ impl Scenario {
     fn generate(seed: u64) -> Self {
         let protocol = if seed.is_multiple_of(2) { Protocol::FIRST } else { Protocol::NEWEST };
         let open = |dir, config| open_in(protocol, dir, config);
-        let (mut script, now, before, others) = (Script::new(seed), fresh_dir(), fresh_dir(), fresh_dir());
+        let mut script = Script::new(seed);
+        let now = fresh_dir();
+        let before = fresh_dir();
+        let others = fresh_dir();
         write(&mut script, open(now.path(), config()).unwrap(), 120);
         write(&mut script, open(now.path(), config()).unwrap(), 60);
         copy_dir(now.path(), before.path());

@@ -18,7 +18,8 @@ const SEED: &str = "DYNAMO_STORE_SYNC_SEED";
 #[test]
 #[ignore = "the child process of a test"]
 fn child() {
-    let (dir, seed) = (std::env::var(DIR).unwrap(), std::env::var(SEED).unwrap());
+    let dir = std::env::var(DIR).unwrap();
+    let seed = std::env::var(SEED).unwrap();
     let mut fixture = open(dir.as_ref(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery == Recovery::Fresh, seed == "1");
     let mut script = Script::new(seed.parse().unwrap());
@@ -70,7 +71,8 @@ pub(super) fn run_on_simulated_disk(test: &str, lab: &Path, files: &[(&str, &str
 
 #[test]
 fn writes_acknowledged_after_a_failed_sync_survive_power_loss() {
-    let (dir, lab) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let lab = fresh_dir();
     let library = preloaded_library("disk", lab.path());
     let disk = lab.path().join("disk");
     assert_eq!(run_child(dir.path(), 1, &library, &disk, 12), Some(5), "the store gives up");

@@ -92,14 +92,16 @@ fn a_flush_keeps_newest_versions_and_tombstones() {
 
 #[test]
 fn compacted_tables_are_deleted_and_hard_links_stay_intact() {
-    let (dir, elsewhere) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let elsewhere = fresh_dir();
     let fixture = open_throttled(dir.path());
     let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     fill_and_await_flush(engine, 0, 2);
     let tables = fs::read_dir(engine.path(Space::Objects).join("tables")).unwrap();
     let tables: Vec<_> = tables.map(|entry| entry.unwrap().path()).collect();
-    let (linked, bytes) = (elsewhere.path().join("linked"), fs::read(&tables[0]).unwrap());
+    let linked = elsewhere.path().join("linked");
+    let bytes = fs::read(&tables[0]).unwrap();
     fs::hard_link(&tables[0], &linked).unwrap();
 
     engine.compact_all(Space::Objects).unwrap();
@@ -117,7 +119,8 @@ fn a_deleted_table_stays_readable_through_an_open_descriptor() {
     fill_and_await_flush(engine, 0, 1);
     let mut tables = fs::read_dir(engine.path(Space::Objects).join("tables")).unwrap();
     let table = tables.next().unwrap().unwrap().path();
-    let (mut reader, before) = (fs::File::open(&table).unwrap(), fs::read(&table).unwrap());
+    let mut reader = fs::File::open(&table).unwrap();
+    let before = fs::read(&table).unwrap();
 
     engine.compact_all(Space::Objects).unwrap();
     await_condition("only the reader has the table", || !table.exists() && deleted_but_open(dir.path()) == 1);

@@ -54,7 +54,8 @@ impl Fixture {
             self.build_key_index();
             state.keys.covers(RING.last)
         });
-        let (rows, all) = (self.rows(), filter(&[1, 2, 3], ""));
+        let rows = self.rows();
+        let all = filter(&[1, 2, 3], "");
         let indexed = state.indexed(&all, RING, usize::MAX, false).unwrap().keys;
         let indexed: Listed = indexed.into_iter().map(|(row, summary)| (row, summary.unwrap())).collect();
         assert_eq!(indexed, expected(&rows, &all), "the key index");
@@ -63,16 +64,20 @@ impl Fixture {
 
     /// Lists in pages. Also returns how many rows were read.
     fn list(&mut self, filter: &ScanFilter, limit: usize, with_records: &WithRecords) -> (Listed, usize) {
-        let (mut listed, mut rows, mut next) = (Listed::new(), 0, Some(0));
+        let mut listed = Listed::new();
+        let mut rows = 0;
+        let mut next = Some(0);
         while let Some(first) = next {
-            let (ranges, filter) = (vec![TokenRange { first: Token(first), ..RING }], filter.clone());
+            let ranges = vec![TokenRange { first: Token(first), ..RING }];
+            let filter = filter.clone();
             let query = StoreQuery::ScanKeys { ranges, limit, filter, with_records: with_records.clone() };
             let Ok(Found::Scanned(chunk)) = self.ask(query) else { panic!("no page") };
             assert!(chunk.rows <= limit);
             let records = chunk.entries.into_iter().map(|entry| (entry.row, entry.record.unwrap()));
             listed.extend(records.map(|(row, record)| (row, record.summary(|| record.hash()))));
             listed.extend(chunk.summaries);
-            (rows, next) = (rows + chunk.rows, chunk.until.0.checked_add(1));
+            rows += chunk.rows;
+            next = chunk.until.0.checked_add(1);
         }
         (listed, rows)
     }
@@ -93,7 +98,8 @@ impl Fixture {
 
 #[test]
 fn listings_follow_every_operation_before_and_after_its_commit() {
-    let (dir, mut script) = (fresh_dir(), Script::new(11));
+    let dir = fresh_dir();
+    let mut script = Script::new(11);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     for _ in 0..600 {
         let op = script.any_op();
@@ -156,7 +162,8 @@ fn a_long_segment_ends_a_read_but_not_the_listing() {
     let is_in_first_two =
         |key: &String| layout::segment_of(Token::of(BucketId(1), &Key::new(key.clone()).unwrap())) < 2;
     fixture.write_keys(1, (0..).map(|number: u32| number.to_string()).filter(is_in_first_two).take(1_200));
-    let (rows, all) = (fixture.rows(), filter(&[1], ""));
+    let rows = fixture.rows();
+    let all = filter(&[1], "");
     let first_read = fixture.store.state.indexed(&all, RING, 2_000, false).unwrap();
     assert!(first_read.keys.iter().all(|(row, _)| layout::segment_of(row.token()) == 0));
     for limit in [2_000, 700, 100] {
@@ -166,7 +173,9 @@ fn a_long_segment_ends_a_read_but_not_the_listing() {
 
 #[test]
 fn an_upgraded_store_lists_correctly_while_it_builds_the_index_under_writes_and_restarts() {
-    let (dir, mut script, old) = (fresh_dir(), Script::new(12), Protocol::numbered(3));
+    let dir = fresh_dir();
+    let mut script = Script::new(12);
+    let old = Protocol::numbered(3);
     let mut fixture = open_in(old, dir.path(), unlimited()).unwrap();
     fixture.write_keys(2, (0..5_000).map(|number| format!("key:{number}")));
     fixture.check_key_index();

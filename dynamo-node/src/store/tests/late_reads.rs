@@ -32,7 +32,8 @@ fn slow_down(fixture: &Fixture, disk: SlowDisk) {
 
 /// Every third row is cold, and reads take different times.
 pub(super) fn erratic_disk() -> SlowDisk {
-    let (lookups, reads) = (AtomicU64::new(0), AtomicU64::new(0));
+    let lookups = AtomicU64::new(0);
+    let reads = AtomicU64::new(0);
     SlowDisk {
         is_cold: Box::new(move |_| lookups.fetch_add(1, Relaxed).is_multiple_of(3)),
         wait: Box::new(move || std::thread::sleep(Duration::from_millis(reads.fetch_add(3, Relaxed) % 5))),
@@ -78,7 +79,8 @@ type Reported = Result<Option<Outcome>, StoreFailure>;
 /// Waits for a batch, and returns its results in the order in which they were applied.
 fn results(batch: &BTreeMap<Ticket, StoreOp>, completions: &Receiver<Completion>) -> Vec<(Ticket, Reported)> {
     let is_silent = |ticket: &Ticket| matches!(batch.get(ticket), Some(StoreOp::DeleteQuarantined { .. }));
-    let (mut results, mut silent) = (Vec::new(), BTreeSet::new());
+    let mut results = Vec::new();
+    let mut silent = BTreeSet::new();
     while results.len() + silent.len() < batch.len() {
         match completions.recv_timeout(WAIT_MAX).unwrap() {
             Completion::Applied(ticket, outcome) => results.push((ticket, Ok(Some(comparable(outcome))))),
@@ -109,9 +111,11 @@ fn is_scan(op: &StoreOp) -> bool {
 /// another of its partition.
 fn replay(batch: &BTreeMap<Ticket, StoreOp>, completions: &Receiver<Completion>, model: &mut Model) -> usize {
     let is_read = |op: &StoreOp| matches!(op, StoreOp::Query(_));
-    let (mut done, mut passes) = (BTreeMap::new(), 0);
+    let mut done = BTreeMap::new();
+    let mut passes = 0;
     for (ticket, result) in results(batch, completions) {
-        let (op, epochs) = (&batch[&ticket], model.store.epochs.clone());
+        let op = &batch[&ticket];
+        let epochs = model.store.epochs.clone();
         let expected = match op {
             StoreOp::Query(query) => Ok(Some(Outcome::Query(answer(query, &model.store).unwrap()))),
             write => model.run(write.clone()),
@@ -140,7 +144,8 @@ fn replay(batch: &BTreeMap<Ticket, StoreOp>, completions: &Receiver<Completion>,
 fn the_store_matches_the_model_when_reads_finish_in_any_order() {
     let mut passes = 0;
     for (seed, lanes) in [(11, 1), (12, 1), (13, 8)] {
-        let (dir, mut script) = (fresh_dir(), Script::new(seed));
+        let dir = fresh_dir();
+        let mut script = Script::new(seed);
         let mut fixture = open(dir.path(), StoreConfig { lanes, ..unlimited() }).unwrap();
         slow_down(&fixture, erratic_disk());
         for _ in 0..25 {
@@ -165,15 +170,18 @@ fn the_store_matches_the_model_when_reads_finish_in_any_order() {
 
 #[test]
 fn a_write_passes_a_stalled_one_unless_a_barrier_or_an_epoch_is_between() {
-    let (dir, mut script) = (fresh_dir(), Script::new(1));
+    let dir = fresh_dir();
+    let mut script = Script::new(1);
     let mut fixture = open(dir.path(), StoreConfig { lanes: 1, ..unlimited() }).unwrap();
     let mut merge =
         |row: &Row, purge_epoch| op(row, OpKind::Merge { record: script.foreign(row), purge_epoch });
     let [first, second, other] = [0, 1, 2].map(|eighth| -> Vec<Row> {
         keys(0, 100).into_iter().filter(|row| row.token().eighth() == eighth).collect()
     });
-    let (gate, cold) = (Arc::new(RwLock::new(())), [first[0].clone(), second[0].clone()]);
-    let (stall, disk) = (gate.write().unwrap(), Arc::clone(&gate));
+    let gate = Arc::new(RwLock::new(()));
+    let cold = [first[0].clone(), second[0].clone()];
+    let stall = gate.write().unwrap();
+    let disk = Arc::clone(&gate);
     // Without tables, raising an epoch needs no read of its own.
     let disk = SlowDisk {
         is_cold: Box::new(move |row| cold.contains(row)),
@@ -198,7 +206,9 @@ fn a_write_passes_a_stalled_one_unless_a_barrier_or_an_epoch_is_between() {
 
 #[test]
 fn a_read_that_ends_after_a_write_does_not_cache_the_old_version() {
-    let (dir, mut script, row) = (fresh_dir(), Script::new(1), super::row("key"));
+    let dir = fresh_dir();
+    let mut script = Script::new(1);
+    let row = super::row("key");
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let state = Arc::clone(&fixture.store.state);
     let mut merge = || OpKind::Merge { record: script.foreign(&row), purge_epoch: 0 };
@@ -221,7 +231,8 @@ fn a_read_that_ends_after_a_write_does_not_cache_the_old_version() {
 
 #[test]
 fn stalled_reads_overlap_and_hold_up_only_what_depends_on_them() {
-    let (dir, mut script) = (fresh_dir(), Script::new(1));
+    let dir = fresh_dir();
+    let mut script = Script::new(1);
     let mut fixture = open(dir.path(), StoreConfig { lanes: 1, ..unlimited() }).unwrap();
     let mut merge = |row: &Row| op(row, OpKind::Merge { record: script.foreign(row), purge_epoch: 0 });
     let (cold, warm): (Vec<Row>, Vec<Row>) =
@@ -229,11 +240,14 @@ fn stalled_reads_overlap_and_hold_up_only_what_depends_on_them() {
     let (partition, arc) = arc_of(&warm[0]);
     fixture.run_durably(merge(&warm[0]));
 
-    let (gate, started) = (Arc::new(RwLock::new(())), Arc::new(AtomicU64::new(0)));
-    let (stall, disk) = (gate.write().unwrap(), (Arc::clone(&gate), Arc::clone(&started)));
+    let gate = Arc::new(RwLock::new(()));
+    let started = Arc::new(AtomicU64::new(0));
+    let stall = gate.write().unwrap();
+    let disk_gate = Arc::clone(&gate);
+    let disk_started = Arc::clone(&started);
     let wait = Box::new(move || {
-        disk.1.fetch_add(1, Relaxed);
-        drop(disk.0.read());
+        disk_started.fetch_add(1, Relaxed);
+        drop(disk_gate.read());
     });
     slow_down(&fixture, SlowDisk { is_cold: Box::new(|row| row.token().eighth() < 4), wait });
     let scan = fixture.submit(StoreOp::Query(StoreQuery::Hashes { arc, after: None, limit: 100 }));

@@ -48,7 +48,8 @@ fn only_format_4_writes_a_row_per_leaf() {
 fn wrapping_around_loses_no_leaf() {
     let dir = fresh_dir();
     let engine = Engine::open(dir.path(), &unlimited()).unwrap();
-    let (mut leaf_log, mut script) = (LeafLog::default(), Script::new(1));
+    let mut leaf_log = LeafLog::default();
+    let mut script = Script::new(1);
     for batch in 0..10_000 {
         leaf_log.follow(if batch < 100 { Protocol::FIRST } else { Protocol::NEWEST });
         let count = if script.one_in(5) { 200 } else { 1 };

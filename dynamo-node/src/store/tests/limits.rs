@@ -41,7 +41,8 @@ fn record() -> Arc<Record> {
 
 /// A record with this many siblings.
 fn record_of(values: u128) -> Arc<Record> {
-    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    let mut record = Record::default();
+    let mut minter = Minter::new(Actor(1));
     for request in 1..=values {
         record.mint(write(request), &mut minter, Actor(2), &Bounds::NONE).unwrap();
     }
@@ -107,20 +108,23 @@ fn a_full_disk_rejects_writes_but_allows_reads_and_handoff() {
 /// A write that replaces everything in a record.
 fn replacing(record: &Record, request: u128, content: Content) -> RowOp {
     let write = Box::new(Write { past: record.past(), content, ..write(request) });
-    let (absent, fresh) = (vec![ABSENT], Actor(request.try_into().unwrap()));
+    let absent = vec![ABSENT];
+    let fresh = Actor(request.try_into().unwrap());
     op(OpKind::Coordinate { write, fresh, as_owner: true, absent, bounds: Bounds::NONE })
 }
 
 #[test]
 fn a_full_disk_allows_deletes_and_conflict_resolution() {
-    let (dir, other) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let other = fresh_dir();
     for dir in [&dir, &other] {
         let mut fixture = open(dir.path(), unlimited()).unwrap();
         fixture.run_durably(op(OpKind::Merge { record: record_of(3), purge_epoch: 0 }));
         fixture.store.close();
     }
     let full = || StoreConfig { disk_free_bytes_min: u64::MAX, ..unlimited() };
-    let (mut fixture, mut other) = (open(dir.path(), full()).unwrap(), open(other.path(), full()).unwrap());
+    let mut fixture = open(dir.path(), full()).unwrap();
+    let mut other = open(other.path(), full()).unwrap();
     let value = || Content::Value(b"milk and honey".to_vec().into());
     let resolved = fixture.run_durably(replacing(&record_of(3), 10, value())).record.unwrap();
     assert_eq!(resolved.siblings.len(), 1);

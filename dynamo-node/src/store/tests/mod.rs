@@ -122,7 +122,8 @@ fn row(key: &str) -> Row {
 /// A row's partition and its token range.
 fn arc_of(row: &Row) -> (PartitionId, TokenRange) {
     let partition = partitions().of(row.token());
-    let (first, last) = (partitions().first_token(partition), partitions().last_token(partition));
+    let first = partitions().first_token(partition);
+    let last = partitions().last_token(partition);
     (partition, TokenRange { first, last })
 }
 
@@ -177,7 +178,8 @@ fn copy_dir(from: &Path, to: &Path) {
 
 impl Fixture {
     fn of(store: Store, durable: Durable, completions: Receiver<Completion>) -> Self {
-        let (applied, synced) = (BTreeMap::new(), BTreeMap::new());
+        let applied = BTreeMap::new();
+        let synced = BTreeMap::new();
         Self {
             store,
             durable,

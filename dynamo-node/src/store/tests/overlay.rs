@@ -62,10 +62,13 @@ fn scans_include_uncommitted_writes() {
 fn check_listings(fixture: &Fixture, script: &mut Script) {
     assert_eq!(fixture.rows(), script.model.rows());
     let arc = any_arc(script);
-    let (first, last) = (arc.first, arc.last);
+    let first = arc.first;
+    let last = arc.last;
     let after = script.one_in(2).then(|| script.row());
-    let (after, limit) = (after.as_ref(), usize::try_from(1 + script.draw() % 12).unwrap());
-    let (view, store) = (ShardView::new(&fixture.store.state), &script.model.store);
+    let after = after.as_ref();
+    let limit = usize::try_from(1 + script.draw() % 12).unwrap();
+    let view = ShardView::new(&fixture.store.state);
+    let store = &script.model.store;
     assert_eq!(view.conflicts(after, limit), store.conflicts(after, limit));
     assert_eq!(view.garbage(first, last, after, limit), store.garbage(first, last, after, limit));
     assert_eq!(view.quarantined(after, limit), store.quarantined(after, limit));
@@ -94,7 +97,8 @@ fn an_impossible_range_is_empty() {
 #[test]
 fn cache_lookups_agree_with_shard_reads() {
     let dir = fresh_dir();
-    let (mut fixture, mut script) = (open(dir.path(), unlimited()).unwrap(), Script::new(54));
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    let mut script = Script::new(54);
     let row = script.row();
     let (partition, arc) = arc_of(&row);
     let mut glance_after = |kind| {

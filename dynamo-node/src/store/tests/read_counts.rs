@@ -53,7 +53,8 @@ fn a_handoff_loads_each_object_once() {
 /// A second lookup would make the block cache keep the value's block in place of an index block.
 #[test]
 fn a_cold_read_looks_its_object_up_once() {
-    let (dir, rows) = (fresh_dir(), keys(0, 20));
+    let dir = fresh_dir();
+    let rows = keys(0, 20);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     store_marked(&mut fixture, &rows);
     fixture.store.state.assume_cold(true);
@@ -67,7 +68,8 @@ fn a_cold_read_looks_its_object_up_once() {
 
 #[test]
 fn an_overwrite_in_memory_looks_its_object_up_once() {
-    let (dir, rows) = (fresh_dir(), keys(0, 20));
+    let dir = fresh_dir();
+    let rows = keys(0, 20);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let state = Arc::clone(&fixture.store.state);
     fill(&mut fixture, &rows);
@@ -83,7 +85,8 @@ fn an_overwrite_in_memory_looks_its_object_up_once() {
 
 #[test]
 fn shards_read_no_file_to_raise_an_epoch_or_to_sweep() {
-    let (dir, rows) = (fresh_dir(), keys(0, 100));
+    let dir = fresh_dir();
+    let rows = keys(0, 100);
     store_marked(&mut open(dir.path(), unlimited()).unwrap(), &rows);
     let row = rows.iter().max().unwrap();
     let (partition, arc) = arc_of(row);

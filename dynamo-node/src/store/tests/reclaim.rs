@@ -17,17 +17,19 @@ const LARGE: u32 = 1_500;
 
 #[test]
 fn an_idle_store_reclaims_a_tenth_of_its_bytes_under_few_tombstones() {
-    let (dir, mut script) = (fresh_dir(), Script::new(1));
+    let dir = fresh_dir();
+    let mut script = Script::new(1);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let (state, large) = (Arc::clone(&fixture.store.state), keys(0, LARGE));
+    let state = Arc::clone(&fixture.store.state);
+    let large = keys(0, LARGE);
     let mut merge = |row: &Row| op(row, OpKind::Merge { record: script.foreign(row), purge_epoch: 0 });
     keys(LARGE, 2 * LARGE).iter().for_each(|row| _ = fixture.submit(StoreOp::Row(merge(row))));
     fill(&mut fixture, &large);
     assert!(state.engine.seal_memtables().unwrap());
     await_condition("a flush", || state.engine.flush_progress().0 == 0);
     // Otherwise any deletion would rewrite the store.
-    let (estimate, live) =
-        (TableContents::default().value_bytes(&state.engine), fixture.store.status().stored_bytes);
+    let estimate = TableContents::default().value_bytes(&state.engine);
+    let live = fixture.store.status().stored_bytes;
     assert!(estimate.abs_diff(live) < live / 50, "{estimate} for {live} bytes");
 
     let before = state.engine.table_bytes(Space::Objects);
@@ -37,7 +39,8 @@ fn an_idle_store_reclaims_a_tenth_of_its_bytes_under_few_tombstones() {
 
 #[test]
 fn a_restart_rewrites_tables_only_after_many_deletes() {
-    let (dir, rows) = (fresh_dir(), keys(0, 90));
+    let dir = fresh_dir();
+    let rows = keys(0, 90);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     for rows in rows.chunks(30) {
         fill(&mut fixture, rows);

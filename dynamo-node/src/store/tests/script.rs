@@ -156,7 +156,8 @@ impl Script {
 
     /// A convergent update, on a key of any type.
     fn update(&mut self) -> RowOp {
-        let (row, name) = (self.row(), Value::from((self.draw() % 4).to_string()));
+        let row = self.row();
+        let name = Value::from((self.draw() % 4).to_string());
         let (partition, arc) = arc_of(&row);
         let mut operations = vec![match self.draw() % 4 {
             0 => Operation::Increment(1),
@@ -176,8 +177,10 @@ impl Script {
             allows_collections: true,
         };
         let mut batch = Box::new(UpdateBatch::new(RequestId(self.draw().into()), environment));
-        (batch.updates, batch.read) = (vec![Update::new(row.bucket(), row.key().clone(), operations)], read);
-        let (as_owner, absent) = (!self.one_in(4), vec![self.owner()]);
+        batch.updates = vec![Update::new(row.bucket(), row.key().clone(), operations)];
+        batch.read = read;
+        let as_owner = !self.one_in(4);
+        let absent = vec![self.owner()];
         let kind = OpKind::Update { batch, fresh: Actor(self.draw()), as_owner, absent };
         RowOp { row, partition, arc, durability: Durability::Buffered, kind }
     }

@@ -95,7 +95,8 @@ fn quarantine_step(fixture: &mut Fixture, rows_max: usize) -> QuarantineProgress
 /// elsewhere. Copies it, then advances the original to epoch 3.
 fn copied(dir: &Path, copy: &Path) {
     let mut fixture = open(dir, unlimited()).unwrap();
-    let (mine, others) = (rows(21, true), rows(9, false));
+    let mine = rows(21, true);
+    let others = rows(9, false);
     for row in mine.iter().take(20).chain(&others) {
         fixture.run_durably(merge(row, 1, 0));
     }
@@ -120,7 +121,8 @@ fn copied(dir: &Path, copy: &Path) {
 
 #[test]
 fn a_stale_store_refuses_writes_and_is_quarantined_in_steps() {
-    let (dir, copy) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let copy = fresh_dir();
     copied(dir.path(), copy.path());
     let mut fixture = open(copy.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery, Recovery::Intact, "nothing in the directory tells that it is old");
@@ -176,7 +178,8 @@ fn check_quarantined(fixture: &mut Fixture, held: &[Row]) {
 
 #[test]
 fn quarantine_resumes_after_a_crash() {
-    let (dir, copy) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let copy = fresh_dir();
     copied(dir.path(), copy.path());
     let mut fixture = open(copy.path(), unlimited()).unwrap();
     let held: Vec<Row> = fixture.rows().objects.into_keys().collect();
@@ -207,7 +210,8 @@ fn quarantine_resumes_after_a_crash() {
 
 #[test]
 fn a_corrupt_record_is_quarantined_as_unreadable() {
-    let (dir, copy) = (fresh_dir(), fresh_dir());
+    let dir = fresh_dir();
+    let copy = fresh_dir();
     copied(dir.path(), copy.path());
     let mine = rows(21, true);
     corrupt_object(copy.path(), &mine[5]);

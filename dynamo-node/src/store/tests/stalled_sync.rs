@@ -29,8 +29,10 @@ fn applied(fixture: &mut Fixture, mut tickets: Vec<Ticket>) -> Vec<Ticket> {
 #[test]
 #[ignore = "the child process of a test"]
 fn child() {
-    let (dir, stall) = (fresh_dir(), std::env::var("STALL").unwrap());
-    let (mut fixture, mut script) = (open(dir.path(), unlimited()).unwrap(), Script::new(1));
+    let dir = fresh_dir();
+    let stall = std::env::var("STALL").unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    let mut script = Script::new(1);
     // The writer expects a quick group commit after many writes, but not after one.
     for before in [20, 1].repeat(3) {
         let tickets = submit(&mut fixture, &mut script, before);

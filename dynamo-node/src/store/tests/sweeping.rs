@@ -98,7 +98,8 @@ fn merge(fixture: &mut Fixture, row: &Row, requests: u128) {
 
 /// Sweeps the whole partition, and returns the number of rows deleted in each step.
 fn sweep_all(fixture: &mut Fixture, rows_max: usize) -> Vec<u64> {
-    let (mut after, mut rows) = (None, Vec::new());
+    let mut after = None;
+    let mut rows = Vec::new();
     loop {
         let swept = fixture.sweep(step(after, rows_max)).unwrap();
         rows.push(swept.rows);
@@ -120,7 +121,8 @@ fn root(fixture: &mut Fixture) -> u128 {
 fn a_sweep_removes_objects_and_marks_but_no_neighbours_or_full_hints() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let (inside, kept) = (rows(20, true), rows(30, false));
+    let inside = rows(20, true);
+    let kept = rows(30, false);
     for (number, row) in inside.iter().chain(&kept).enumerate() {
         merge(&mut fixture, row, 1 + u128::from(number % 3 == 0));
         for owner in ABSENT.into_iter().take(number % 3) {
@@ -128,7 +130,8 @@ fn a_sweep_removes_objects_and_marks_but_no_neighbours_or_full_hints() {
         }
     }
     // Add a full hint in the partition, and a mark without an object.
-    let (whole, nothing) = (&inside[4], &rows(21, true)[20]);
+    let whole = &inside[4];
+    let nothing = &rows(21, true)[20];
     let full = HintBody::Full(record(3));
     fixture
         .run_durably(op(whole, OpKind::StoreHint { owner: ABSENT[0], body: full.clone(), purge_epoch: 0 }));
@@ -307,7 +310,8 @@ fn swept_space_is_reclaimed_on_an_idle_store() {
     let dir = fresh_dir();
     let config = StoreConfig { memtable_bytes: MIB, ..unlimited() };
     let mut fixture = open(dir.path(), config.clone()).unwrap();
-    let (inside, kept) = (rows(1_200, true), rows(100, false));
+    let inside = rows(1_200, true);
+    let kept = rows(100, false);
     fill(&mut fixture, &inside);
     fill(&mut fixture, &kept);
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 8 * MIB);
@@ -397,7 +401,8 @@ fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..unlimited() }).unwrap();
     fixture.store.throttle_compaction(1);
-    let (rows, mut expired) = (rows(6_000, true), [].as_slice());
+    let rows = rows(6_000, true);
+    let mut expired = [].as_slice();
     for live in rows.chunks(100) {
         fill(&mut fixture, live);
         for row in std::mem::replace(&mut expired, live) {

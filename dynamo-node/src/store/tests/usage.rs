@@ -27,7 +27,8 @@ impl Fixture {
 
     /// Checks the usage at a time when every TTL has passed. Returns how many keys that leaves out.
     fn check_unexpired(&self) -> usize {
-        let (objects, all) = (self.rows().objects, partitions().iter().collect::<Vec<_>>());
+        let objects = self.rows().objects;
+        let all = partitions().iter().collect::<Vec<_>>();
         let buckets = objects.keys().map(dynamo_core::record::row::Row::bucket).collect();
         let sum = || self.store.state.sum_unexpired(partitions(), &all, &buckets, u64::MAX / 2).buckets;
         let lasting = objects.values().filter(|record| record.valued_until().is_none()).count();
@@ -40,7 +41,8 @@ impl Fixture {
 
 #[test]
 fn counters_follow_every_operation_and_recover_from_a_stale_corrupt_or_missing_file() {
-    let (dir, mut script) = (fresh_dir(), Script::new(5));
+    let dir = fresh_dir();
+    let mut script = Script::new(5);
     let file = dir.path().join("USAGE");
     let mut run = |expects_recount: bool| {
         let mut fixture = open(dir.path(), unlimited()).unwrap();
@@ -68,8 +70,10 @@ fn counters_follow_every_operation_and_recover_from_a_stale_corrupt_or_missing_f
 
 #[test]
 fn counters_are_exact_after_a_crash_without_a_recount() {
-    let (dir, mut script) = (fresh_dir(), Script::new(6));
-    let (mut fixture, file) = (open(dir.path(), unlimited()).unwrap(), dir.path().join("USAGE"));
+    let dir = fresh_dir();
+    let mut script = Script::new(6);
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    let file = dir.path().join("USAGE");
     let mut write = |fixture: &mut Fixture| {
         for _ in 0..150 {
             let row = script.row();
@@ -80,7 +84,8 @@ fn counters_are_exact_after_a_crash_without_a_recount() {
     };
     write(&mut fixture);
     fixture.store.state.save_usage();
-    let (stale, before) = (fs::read(&file).unwrap(), fixture.usage());
+    let stale = fs::read(&file).unwrap();
+    let before = fixture.usage();
     write(&mut fixture);
     let after = fixture.usage();
     assert_ne!(before, after);
@@ -94,7 +99,8 @@ fn counters_are_exact_after_a_crash_without_a_recount() {
 
 #[tokio::test]
 async fn the_first_query_includes_earlier_writes_without_a_file_and_with_a_stale_one() {
-    let (dir, mut script) = (fresh_dir(), Script::new(5));
+    let dir = fresh_dir();
+    let mut script = Script::new(5);
     let check = async |fixture: &Fixture| {
         let first =
             fixture.store.usage().sum(partitions(), partitions().iter().collect(), [].into()).await.unwrap();
@@ -136,7 +142,9 @@ fn a_recount_takes_only_the_writes_that_its_scan_has_passed() {
 
 #[test]
 fn expired_values_are_left_out_after_any_operation_and_after_a_restart() {
-    let (dir, mut script, mut expired) = (fresh_dir(), Script::new(7), 0);
+    let dir = fresh_dir();
+    let mut script = Script::new(7);
+    let mut expired = 0;
     for _ in 0..2 {
         let mut fixture = open(dir.path(), unlimited()).unwrap();
         for step in 0..300 {

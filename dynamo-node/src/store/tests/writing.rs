@@ -37,7 +37,8 @@ fn operations_are_applied_then_synced_in_shard_order() {
     let mut wanted = BTreeMap::new();
     for _ in 0..600 {
         let op = accepted(&mut script);
-        let (shard, durability) = (fixture.store.state.shard_of(op.row.token()), op.durability);
+        let shard = fixture.store.state.shard_of(op.row.token());
+        let durability = op.durability;
         let ticket = fixture.submit(StoreOp::Row(op));
         submitted.entry(shard).or_default().push(ticket);
         wanted.insert(ticket, durability);

@@ -26,7 +26,8 @@ impl StoreState {
         buckets: &BTreeSet<BucketId>,
         now_ms: u64,
     ) -> PartitionUsage {
-        let (mut sum, wanted) = (self.sum_usage(partitions, wanted), wanted.iter().collect::<BTreeSet<_>>());
+        let mut sum = self.sum_usage(partitions, wanted);
+        let wanted = wanted.iter().collect::<BTreeSet<_>>();
         for shard in 0..self.usage.len() {
             let usage = &mut *self.usage(shard);
             if usage.expired.buckets != *buckets {
@@ -55,10 +56,12 @@ impl StoreState {
             (usage.partitions?, partition, next.cursor.clone(), usage.expired.buckets.clone())
         };
         let read_page = || {
-            let (first, last) = (partitions.first_token(partition), partitions.last_token(partition));
+            let first = partitions.first_token(partition);
+            let last = partitions.last_token(partition);
             let rows = ShardView::new(self).garbage(first, last, cursor.as_ref(), PAGE_ROWS).ok()?;
             let mut next: Option<Row> = rows.get(PAGE_ROWS - 1).map(|(row, _)| row.clone());
-            let (mut page, mut bytes) = (Vec::new(), 0);
+            let mut page = Vec::new();
+            let mut bytes = 0;
             for (row, _) in rows.into_iter().filter(|(row, _)| buckets.contains(&row.bucket())) {
                 let Ok(Some(object)) = self.read_object(&row, false) else { continue };
                 page.push((row.bucket(), due_ms(&object.record), usage_of(&row, &object.record)));
@@ -72,16 +75,15 @@ impl StoreState {
         };
         read_page()?;
         let mut usage = self.usage(shard);
-        let (deadlines, (page, next)) = (
-            usage
-                .expired
-                .partitions
-                .get_mut(&partition)
-                .filter(|next| !next.is_complete && next.cursor == cursor)?,
-            read_page()?,
-        );
+        let deadlines = usage
+            .expired
+            .partitions
+            .get_mut(&partition)
+            .filter(|next| !next.is_complete && next.cursor == cursor)?;
+        let (page, next) = read_page()?;
         page.into_iter().for_each(|(bucket, due_ms, usage)| deadlines.add(bucket, due_ms, usage));
-        (deadlines.is_complete, deadlines.cursor) = (next.is_none(), next);
+        deadlines.is_complete = next.is_none();
+        deadlines.cursor = next;
         Some(())
     }
 }

@@ -90,8 +90,11 @@ impl UsageReader {
 }
 
 pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
-    let (mut scan_at, mut saved_at, mut saved_root) = (Instant::now(), Instant::now(), None);
-    let (mut is_idle, mut replay_start) = (false, state.engine.replay_start());
+    let mut scan_at = Instant::now();
+    let mut saved_at = Instant::now();
+    let mut saved_root = None;
+    let mut is_idle = false;
+    let mut replay_start = state.engine.replay_start();
     state.recount_initial_pages();
     loop {
         match jobs.recv_timeout(scan_at.saturating_duration_since(Instant::now())) {
@@ -105,7 +108,8 @@ pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
             scan_at = began + IDLE_INTERVAL;
             is_idle = !state.recount_usage();
             if !is_idle {
-                (scan_at, saved_root) = (Instant::now() + scan_pause(began.elapsed()), None);
+                scan_at = Instant::now() + scan_pause(began.elapsed());
+                saved_root = None;
             }
         }
         // The usage log has to reach back to the saved counters.
@@ -135,7 +139,8 @@ impl StoreState {
             let buckets = self.sum_usage(partitions, &[partition]).buckets;
             1 + buckets.values().map(|usage| u128::from(usage.bytes)).sum::<u128>()
         };
-        let (ranges, mut sizes) = (self.sizes.by_range(), Vec::new());
+        let ranges = self.sizes.by_range();
+        let mut sizes = Vec::new();
         for group in held.chunk_by(|one, other| ranges_of(one) == ranges_of(other)) {
             let shared = group.first().and_then(|first| ranges.get(ranges_of(first))).unwrap_or_default();
             let stored: u128 = shared.iter().map(|range| u128::from(range.bytes)).sum();

@@ -38,7 +38,8 @@ impl StoreState {
 
     fn next_page(&self, shard: usize) -> Option<Prefetch> {
         let usage = self.usage(shard);
-        let (partitions, (&partition, recount)) = (usage.partitions?, usage.recounts.first_key_value()?);
+        let partitions = usage.partitions?;
+        let (&partition, recount) = usage.recounts.first_key_value()?;
         let range =
             TokenRange { first: partitions.first_token(partition), last: partitions.last_token(partition) };
         Some(Prefetch::Objects { range, after: recount.cursor.clone(), limits: RECOUNT_PAGE })
@@ -49,7 +50,8 @@ impl StoreState {
         let _running = self.repair.try_running()?;
         let usage = &mut *self.usage(shard);
         let mut entry = usage.recounts.first_entry()?;
-        let (partition, recount) = (*entry.key(), entry.get_mut());
+        let partition = *entry.key();
+        let recount = entry.get_mut();
         // A failed scan queues its block for repair, and is retried later.
         let page =
             self.size_page(usage.partitions?, partition, recount.cursor.as_ref(), RECOUNT_PAGE).ok()?;

@@ -34,7 +34,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs until `closing` disconnects, which must be before the queues close.
 pub(crate) fn work(state: &StoreState, queues: &[Arc<TaskQueue>], closing: &Receiver<()>) {
-    let (mut pause, mut began) = (INTERVAL, None);
+    let mut pause = INTERVAL;
+    let mut began = None;
     while closing.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
         let now = Instant::now();
         let has_advanced = step(state, queues);
@@ -119,7 +120,8 @@ impl StoreState {
             .map(|(row, last)| (row, last.map(|object| (Some(object.record.summary(|| object.hash)), 0))));
         let size = |(_, bytes): &(Option<Summary>, usize)| *bytes;
         let summarise = |value: &[u8]| {
-            let (record, hash) = (encoding::decode_record(value).ok()?, encoding::decode_hash(value).ok()?);
+            let record = encoding::decode_record(value).ok()?;
+            let hash = encoding::decode_hash(value).ok()?;
             Some(record.summary(|| hash))
         };
         let page = self

@@ -69,7 +69,9 @@ enum Watch {
 
 impl Waiting {
     fn take(&mut self) -> Vec<Task> {
-        (self.value_bytes, self.is_called, self.due) = (0, false, None);
+        self.value_bytes = 0;
+        self.is_called = false;
+        self.due = None;
         std::mem::take(&mut self.tasks)
     }
 }
@@ -84,7 +86,9 @@ impl TaskQueue {
 
     /// Queues tasks. Returns whether the writer must be woken.
     pub(crate) fn add(&self, mut tasks: Vec<Task>) -> bool {
-        let (mut are_writes, mut mints, mut value_bytes) = (true, false, 0);
+        let mut are_writes = true;
+        let mut mints = false;
+        let mut value_bytes = 0;
         for task in &tasks {
             let Task::Run(_, op) = task else {
                 are_writes = false;
@@ -121,7 +125,8 @@ impl TaskQueue {
     /// Runs queued writes on the writer's thread, and announces its next turn.
     pub(crate) fn run_in_writer(&self, state: &StoreState, turn: WriterTurn) {
         // Must not block: the shard's thread and the repair thread may be waiting for the writer.
-        let (mut shard, running) = (self.shard.try_lock().ok(), state.repair.try_running());
+        let mut shard = self.shard.try_lock().ok();
+        let running = state.repair.try_running();
         let mut waiting = self.waiting();
         waiting.writer_turn = turn;
         if waiting.tasks.is_empty() {
@@ -149,7 +154,8 @@ impl TaskQueue {
     /// Runs the shard's thread until the queue is closed and empty.
     pub(crate) fn work(&self, state: &StoreState) {
         let _ending = Ending(self);
-        let (mut is_open, mut is_reading) = (true, false);
+        let mut is_open = true;
+        let mut is_reading = false;
         while is_open || is_reading {
             is_open = self.await_call(is_reading);
             if let Some(shard) = &mut *self.shard.lock().unwrap_or_else(PoisonError::into_inner) {

@@ -73,8 +73,9 @@ impl Readers {
     }
 
     fn start(&self, pool: &Runtime, work: impl FnOnce(&StoreState) + Send + 'static) -> Read {
-        let (state, wake, is_done) =
-            (Arc::clone(&self.state), Arc::clone(&self.wake), Arc::<AtomicBool>::default());
+        let state = Arc::clone(&self.state);
+        let wake = Arc::clone(&self.wake);
+        let is_done = Arc::<AtomicBool>::default();
         let read = Read(Arc::clone(&is_done));
         pool.spawn_blocking(move || {
             #[cfg(test)]

@@ -54,7 +54,8 @@ impl StoreShard {
     ) {
         self.notice_losses();
         self.staged.reserve(tasks.iter().filter(|task| matches!(task, Task::Run(..))).count());
-        let (mut waiting, mut tasks) = (self.deferred.take().into_iter(), tasks.into_iter());
+        let mut waiting = self.deferred.take().into_iter();
+        let mut tasks = tasks.into_iter();
         while let Some(task) = waiting
             .find_map(|entry| self.deferred.retry(entry))
             .or_else(|| tasks.find_map(|task| self.admit_task(task)))
@@ -96,11 +97,13 @@ impl StoreShard {
         let synced = Durability::Synced;
         match task {
             Task::Run(ticket, op) => {
-                let (durability, partition, frees_space) =
-                    (op.durability, op.partition, op.kind.frees_space());
+                let durability = op.durability;
+                let partition = op.partition;
+                let frees_space = op.kind.frees_space();
                 let reports_losses_only = matches!(op.kind, OpKind::MergeEncoded { .. });
                 self.change(ticket, durability, |view, minters| {
-                    let (charge, minter) = (use_of_write(&op), minters.get(&partition).copied());
+                    let charge = use_of_write(&op);
+                    let minter = minters.get(&partition).copied();
                     let (mut write_result, changes) = match admit(op, view)? {
                         Admitted::Op(op) => run(op, view, minters)?,
                         Admitted::Skipped(write_result) => (write_result, Vec::new()),

@@ -54,7 +54,8 @@ impl StoreState {
             // A leaf was corrected, so rows have changed unnoticed.
             usage.invalidate(leaf_ends(leaf).0);
         }
-        let (mut objects, mut counted) = (0, None);
+        let mut objects = 0;
+        let mut counted = None;
         for change in changes {
             let mut count = |row: &Row, existed, record: Option<&Record>| {
                 let is_large =
@@ -102,7 +103,8 @@ impl StoreState {
         let generation = staged.generation;
         match change {
             Change::Object { row, record, encoded, replaces } => {
-                let (hash, bytes) = (encoded.hash(), encoded.bytes().len() as u64);
+                let hash = encoded.hash();
+                let bytes = encoded.bytes().len() as u64;
                 let replaces = self.corrupt_record_bytes(&row, read_set).or(replaces);
                 staged.grow(self, SizeDelta::of(row.token(), replaces, Some(bytes)));
                 let value = encoded.into_row();

@@ -173,7 +173,8 @@ impl Writer {
             self.state.directory.raise_format(batch.protocol)?;
             let mode = if wants_sync { Durability::Synced } else { Durability::Buffered };
             self.state.directory.watermark.record_batch(&self.state.engine, &batch.rows);
-            let (index_changes, began) = (IndexChanges::of(&batch.rows), Instant::now());
+            let index_changes = IndexChanges::of(&batch.rows);
+            let began = Instant::now();
             self.state.engine.commit_distinct(&mut batch.rows.drain(..), mode)?;
             self.state.keys.committed(&index_changes);
             // A large batch takes long on a good disk, too.
@@ -228,7 +229,8 @@ impl Writer {
         let state = &self.state;
         let max = state.memtables_bytes_max();
         let can_progress = || {
-            let (scheduler, repair) = (&state.scheduler, &state.repair);
+            let scheduler = &state.scheduler;
+            let repair = &state.repair;
             state.has_space()
                 && !scheduler.is_out_of_space()
                 && !scheduler.is_backing_off()

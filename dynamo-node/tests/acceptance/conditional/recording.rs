@@ -44,7 +44,8 @@ impl Recording {
         for client in fixture.new_clients(clients) {
             for (n, (target, history)) in (0..).zip(&recording.keys) {
                 let mut session = Session::new(client.clone(), target.clone(), recording.sessions.len());
-                let (history, is_over) = (Arc::clone(history), Arc::clone(&recording.is_over));
+                let history = Arc::clone(history);
+                let is_over = Arc::clone(&recording.is_over);
                 // Staggered, so that a fault always finds requests in flight.
                 let offset = n * TICK_US / (2 * keys_per_bucket);
                 recording.sessions.push(fixture.runtime.spawn(async move {

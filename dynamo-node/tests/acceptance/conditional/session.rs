@@ -48,7 +48,8 @@ impl Session {
 
     pub(super) async fn next(&mut self, now: impl Fn() -> u64) -> Operation {
         self.serial += 1;
-        let (set, unchanged) = (Action::Set(self.serial), Condition::exactly(self.seen.0));
+        let set = Action::Set(self.serial);
+        let unchanged = Condition::exactly(self.seen.0);
         let (condition, action) = match (xxh3_64(&self.serial.to_le_bytes()) % 12, self.target.is_counter) {
             (0..3, _) => (Condition::Always, Action::Read),
             (3..6, true) => (unchanged, Action::Increment),

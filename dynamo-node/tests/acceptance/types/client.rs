@@ -27,8 +27,11 @@ async fn contents(client: &Client, bucket: &Name, name: &str) -> Contents {
 #[test]
 fn a_plain_read_of_a_collection_is_an_explicit_error() {
     let fixture = shop("3");
-    let (client, bucket, options) = (&fixture.client, &fixture.bucket, GetOptions::default());
-    let (cart, node_client) = (key("cart"), fixture.node_client(2));
+    let client = &fixture.client;
+    let bucket = &fixture.bucket;
+    let options = GetOptions::default();
+    let cart = key("cart");
+    let node_client = fixture.node_client(2);
     let names_the_set = |failure: Option<&Failure>| {
         assert!(
             matches!(failure, Some(Failure::Refused { reason }) if reason.contains("set")),
@@ -53,7 +56,8 @@ fn a_plain_read_of_a_collection_is_an_explicit_error() {
         assert_eq!((DataType::of(&got), Contents::of(&got.siblings)), (Some(DataType::Set), milk.clone()));
         assert!(client.trace_get_any(bucket, &cart, &options).await.unwrap().result.is_ok());
         let scan = RecordScan::new(vec![client.map().bucket_named(bucket).unwrap().0]);
-        let (mut cursor, mut scanned) = (client.records(scan, &options), Vec::new());
+        let mut cursor = client.records(scan, &options);
+        let mut scanned = Vec::new();
         while cursor.position().is_some() {
             let page = cursor.next_page().await.unwrap();
             scanned.extend(page.into_iter().map(|record| Contents::of(&record.got.unwrap().siblings)));
@@ -115,7 +119,8 @@ async fn use_each_type(client: &Client, bucket: &Name) {
     counter.with_options(window).increment(-1).await.unwrap();
     assert_eq!(contents(client, bucket, "user").await.expires_ms(), Some(deadline));
 
-    let (full, max) = (client.set_at(bucket, &key("full")), COLLECTION_ENTRIES_MAX);
+    let full = client.set_at(bucket, &key("full"));
+    let max = COLLECTION_ENTRIES_MAX;
     full.add((1..max).map(u64::to_be_bytes)).await.unwrap();
     let error = rejection(full.add(["milk", "eggs"]).await);
     assert_eq!(error, OperationError::TooManyEntries { entries: max + 1, max });

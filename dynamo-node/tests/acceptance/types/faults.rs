@@ -30,7 +30,8 @@ fn increments_count_once_while_nodes_are_killed_and_paused() {
     let mut fixture = shop("3");
     let tally = |n| Tally { key: key(&format!("hits:{n}")), acknowledged: 0.into(), unknown: 0.into() };
     let tallies: Vec<_> = (0..COUNTERS).map(tally).map(Arc::new).collect();
-    let (is_over, mut workers) = (Arc::new(AtomicBool::new(false)), Vec::new());
+    let is_over = Arc::new(AtomicBool::new(false));
+    let mut workers = Vec::new();
     let options = ConvergentOptions::default().with_timeout(Duration::from_secs(3));
     for client in fixture.new_clients(CLIENTS) {
         for tally in &tallies {
@@ -64,7 +65,8 @@ fn increments_count_once_while_nodes_are_killed_and_paused() {
     fixture.await_healthy();
     await_converged(&fixture, tallies.iter().map(|tally| &tally.key));
     for Tally { key, acknowledged, unknown } in tallies.iter().map(Arc::as_ref) {
-        let (acknowledged, unknown) = (acknowledged.load(Relaxed), unknown.load(Relaxed));
+        let acknowledged = acknowledged.load(Relaxed);
+        let unknown = unknown.load(Relaxed);
         let totals = NODES.map(|n| total(&fixture, n, key));
         let report = format!("{key}: {acknowledged} acknowledged, {unknown} unknown, read {totals:?}");
         println!("{report}");

@@ -26,7 +26,8 @@ struct Side {
 fn concurrent_add_and_remove_merge_after_a_partition() {
     let mut fixture = shop("5");
     let ids = NODES.map(|n| fixture.id_of(n));
-    let (map, bucket) = (fixture.client.map(), fixture.bucket.clone());
+    let map = fixture.client.map();
+    let bucket = fixture.bucket.clone();
     let owns = |n: usize, key: &Key| {
         map.owners_of(Token::of(map.bucket_named(&bucket).unwrap().0, key)).contains(&ids[n - 1])
     };
@@ -36,10 +37,13 @@ fn concurrent_add_and_remove_merge_after_a_partition() {
         keys.find(|key| smaller.iter().filter(|&&n| owns(n, key)).count() == owners).unwrap()
     };
     // The smaller side has no owner of some keys, and one of others. It can remove only what an owner shows it.
-    let (remote, near, other) = (find("cart", 0), find("cart", 1), find("basket", 1));
+    let remote = find("cart", 0);
+    let near = find("cart", 1);
+    let other = find("basket", 1);
     let counters = [find("visits", 0), find("visits", 1)];
     let carts = [remote.clone(), near.clone(), other.clone()];
-    let (first, second) = (vec![remote, near], vec![other]);
+    let first = vec![remote, near];
+    let second = vec![other];
     let sides = [
         Side {
             nodes: larger,

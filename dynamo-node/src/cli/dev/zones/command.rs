@@ -50,7 +50,8 @@ fn table(state: &State) -> String {
     let mut lines = vec![row(["ZONE", "STATE", "SENT", "RECEIVED", "NODES"])];
     for zone in &state.zones {
         let link = if zone.cut { "cut off" } else { "connected" };
-        let (sent, received) = (megabytes(zone.sent_bytes), megabytes(zone.received_bytes));
+        let sent = megabytes(zone.sent_bytes);
+        let received = megabytes(zone.received_bytes);
         lines.push(row([&zone.name, link, &sent, &received, &zone.nodes.join(", ")]));
     }
     lines.push(String::new());

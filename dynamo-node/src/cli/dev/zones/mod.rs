@@ -84,11 +84,13 @@ mod tests {
 
         #[test]
         fn a_bandwidth_or_loss_is_accepted_exactly_or_refused(whole in 0..70u32, tenths in 0..10u32, junk in ".{0,12}") {
-            let (number, all) = (format!("{whole}.{tenths}"), 10 * whole + tenths);
+            let number = format!("{whole}.{tenths}");
+            let all = 10 * whole + tenths;
             let bits = u64::from(all) * 100_000;
             prop_assert_eq!(parse_bandwidth(&format!("{number}Mbit")).ok(), (all > 0).then_some(bits));
             prop_assert_eq!(parse_loss(&format!("{number}%")).ok(), (all <= 500).then_some(all * 1_000));
-            let (negative, malformed) = (format!("-{junk}"), format!("{junk}x%"));
+            let negative = format!("-{junk}");
+            let malformed = format!("{junk}x%");
             prop_assert!(parse_bandwidth(&negative).is_err() && parse_loss(&malformed).is_err());
         }
 

@@ -100,7 +100,8 @@ fn sum(value: &key::Value) -> Result<i128, OperationError> {
 }
 
 fn map(all: &BTreeMap<key::Value, key::Value>) -> Content {
-    let (mut fields, mut binary_fields) = (Map::new(), Vec::new());
+    let mut fields = Map::new();
+    let mut binary_fields = Vec::new();
     for (field, value) in all {
         match [field, value].map(|bytes| bytes_json(bytes.as_bytes())) {
             [Value::String(field), value] => drop(fields.insert(field, value)),

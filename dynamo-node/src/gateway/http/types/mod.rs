@@ -65,10 +65,12 @@ pub(super) async fn update(
     operations.extend(expiry.map(|expiry| Operation::Expire(expiry, condition)));
 
     let mut quorums = Convergent::default();
-    (quorums.r, quorums.w) = (call.query.r, call.query.w);
+    quorums.r = call.query.r;
+    quorums.w = call.query.w;
     let mut update = Update::new(call.bucket.id, key, operations);
-    (update.preconditions, update.convergent, update.is_all_or_nothing) =
-        (preconditions, Some(quorums), true);
+    update.preconditions = preconditions;
+    update.convergent = Some(quorums);
+    update.is_all_or_nothing = true;
     let updated = conditional::send(call, update).await.map_err(|problem| match problem.code {
         ErrorCode::ValueTooLong => Problem { code: ErrorCode::CollectionTooLarge, ..problem },
         _ => problem,

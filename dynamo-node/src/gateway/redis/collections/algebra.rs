@@ -45,8 +45,9 @@ impl Algebra {
 
     async fn read(self, database: &Database, args: &[Bytes]) -> Outcome {
         let keys: Vec<_> = parse_keys(args)?;
-        let (call, held, mut replies) =
-            (sets::members(), database.backend.memory.buffers.charge(), Vec::new());
+        let call = sets::members();
+        let held = database.backend.memory.buffers.charge();
+        let mut replies = Vec::new();
         for keys in keys.chunks(CONCURRENCY_MAX) {
             let reads = keys.iter().map(|key| async {
                 let outcome = database.call(key, &call).await;

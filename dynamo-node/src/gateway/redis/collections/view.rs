@@ -112,7 +112,9 @@ fn flat(entries: Vec<Entry>) -> Reply {
 fn sample(mut entries: Vec<Entry>, count: i64) -> Result<Vec<Entry>, Error> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).map_err(Error::new)?;
-    let (mut entropy, mut drawn, mut bytes) = (Entropy::new(seed), Vec::new(), 0);
+    let mut entropy = Entropy::new(seed);
+    let mut drawn = Vec::new();
+    let mut bytes = 0;
     while (drawn.len() as u64) < count.unsigned_abs() {
         let at = entropy.draw_below(entries.len());
         let Some(entry @ (name, value)) = entries.get(at) else { break };

@@ -20,7 +20,8 @@ pub(super) fn args(
     count: usize,
     budget: &Budget,
 ) -> mlua::Result<Option<Vec<Bytes>>> {
-    let (mut args, mut copied) = (Vec::new(), Copied(lua.used_memory(), budget));
+    let mut args = Vec::new();
+    let mut copied = Copied(lua.used_memory(), budget);
     for index in 1..=count {
         args.push(match table.raw_get(index)? {
             Value::String(text) => copied.bytes(&text.as_bytes())?,

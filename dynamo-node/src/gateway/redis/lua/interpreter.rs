@@ -47,7 +47,8 @@ impl Interpreter {
     }
 
     fn new() -> mlua::Result<Self> {
-        let (lua, budget) = (limited(StdLib::STRING | StdLib::TABLE | StdLib::MATH)?, Rc::new(Budget::new()));
+        let lua = limited(StdLib::STRING | StdLib::TABLE | StdLib::MATH)?;
+        let budget = Rc::new(Budget::new());
         let natives = natives(&lua, &budget)?;
         let (start, restore) = load(&lua, "@sandbox", include_bytes!("prelude.lua"))?.call(&natives)?;
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().pause(GC_PAUSE).step_multiplier(0)));

@@ -55,7 +55,8 @@ impl Encoder<'_> {
     }
 
     fn table(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
-        let (mut length, mut count) = (Some(0), 0);
+        let mut length = Some(0);
+        let mut count = 0;
         table.for_each(|key: Value, _: Value| {
             length = length
                 .zip(key.as_usize().filter(|index| *index > 0))

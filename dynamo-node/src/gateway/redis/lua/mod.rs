@@ -67,7 +67,8 @@ pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut
     check_size(source)?;
     let mut interpreter = Interpreter::take().map_err(|error| failed(&message(&error)))?;
     let script = interpreter.compile(source).map_err(|error| not_compiled(&error))?;
-    let (Interpreter { lua, budget, natives, start, .. }, last_error) = (&interpreter, Cell::new(None));
+    let Interpreter { lua, budget, natives, start, .. } = &interpreter;
+    let last_error = Cell::new(None);
     budget.restart();
     let mut result = lua.scope(|scope| {
         for (name, args) in [("KEYS", keys), ("ARGV", arguments)] {

@@ -12,7 +12,8 @@ pub(super) fn find(
     budget: &Budget,
     (text, pattern, from, is_plain): (LuaString, LuaString, Option<isize>, bool),
 ) -> Result<MultiValue> {
-    let (text, pattern) = (&*text.as_bytes(), &*pattern.as_bytes());
+    let text = &*text.as_bytes();
+    let pattern = &*pattern.as_bytes();
     let first = match from.unwrap_or(1) {
         from @ ..0 => text.len().saturating_add_signed(from),
         from => from.unsigned_abs().saturating_sub(1).min(text.len()),
@@ -93,7 +94,8 @@ impl Matcher<'_> {
                 },
             };
             let Some(end) = end else { return Ok(None) };
-            (at, pattern) = (end, rest);
+            at = end;
+            pattern = rest;
         }
     }
 
@@ -112,7 +114,8 @@ impl Matcher<'_> {
             b'+' => (1, usize::MAX),
             _ => (0, usize::MAX),
         };
-        let (mut count, captures) = (0, self.captures.clone());
+        let mut count = 0;
+        let captures = self.captures.clone();
         while count < most && self.has(start + count, item)? {
             count += 1;
         }
