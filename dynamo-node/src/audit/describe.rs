@@ -191,7 +191,9 @@ fn set_cluster(before: &ClusterConfig, version: Option<u64>, after: &ClusterConf
         if !changes_zones {
             all.remove("no_primary_zones");
         }
-        if let Some(background) = config.background.filter(|_| changes_pacing) {
+        if let Some(background) = config.background
+            && changes_pacing
+        {
             all.insert("latency_objective_ms".into(), background.latency_objective_ms.into());
             all.insert("background_min_percent".into(), background.min_percent.into());
             all.insert("background_max_percent".into(), background.max_percent.into());

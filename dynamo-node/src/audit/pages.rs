@@ -25,7 +25,10 @@ pub(super) fn tail(files: &Files) -> io::Result<Vec<AuditLine>> {
     let lines = ends.iter().flat_map(|end| lines_of(end).rev()).filter_map(|line| {
         let text = str::from_utf8(line).ok()?;
         let kind = text.split_once(r#","kind":""#)?.1.split('"').next()?;
-        let sequence = sequence_of(line).filter(|_| matches!(kind, "answered" | "note"))?;
+        if !matches!(kind, "answered" | "note") {
+            return None;
+        }
+        let sequence = sequence_of(line)?;
         Some(AuditLine { sequence, text: text.to_owned() })
     });
     let mut bytes = 0;

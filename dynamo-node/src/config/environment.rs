@@ -42,11 +42,10 @@ impl Environment {
         for (name, value) in all {
             let name = name.to_string_lossy().into_owned();
             let value = value.to_string_lossy().into_owned();
-            let Some(rest) =
-                name.strip_prefix(PREFIX).filter(|_| !value.is_empty() && !FLAGS.contains(&name.as_str()))
-            else {
+            let Some(rest) = name.strip_prefix(PREFIX) else { continue };
+            if value.is_empty() || FLAGS.contains(&name.as_str()) {
                 continue;
-            };
+            }
             match keys.iter().find(|key| key.join("_").to_uppercase() == rest) {
                 Some(key) => environment.variables.push(Variable { name, value, key: key.clone() }),
                 None if rest.starts_with("SERVICE_") || rest.starts_with("PORT") => {}

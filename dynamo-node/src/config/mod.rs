@@ -348,11 +348,17 @@ impl Config {
             (&["gateway", "key"], self.gateway.key.as_mut()),
         ];
         for (key, path) in paths {
+            let Some(path) = path else { continue };
             // A path in a variable is relative to the working directory.
-            let Some(path) = path.filter(|_| document.variable(key).is_none()) else { continue };
-            let Some(below) = path.strip_prefix("~").ok().filter(|_| !dir.join("~").exists()) else {
-                *path = dir.join(&path);
+            if document.variable(key).is_some() {
                 continue;
+            }
+            let below = match path.strip_prefix("~") {
+                Ok(below) if !dir.join("~").exists() => below,
+                _ => {
+                    *path = dir.join(&path);
+                    continue;
+                }
             };
             let name = key.join(".");
             let expanded = std::env::home_dir().unwrap_or_else(|| "/home/you".into()).join(below);

@@ -57,8 +57,10 @@ impl Completions {
             queue.is_woken |= is_urgent;
             queue.batches.push(batch);
         };
-        if is_for_node || !is_mixed {
-            push(first.filter(|_| !is_for_node), incoming);
+        if is_for_node {
+            push(None, incoming);
+        } else if !is_mixed {
+            push(first, incoming);
         } else {
             let mut sorted = vec![Vec::new(); self.shards.get()];
             for completion in incoming {

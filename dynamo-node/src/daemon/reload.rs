@@ -114,6 +114,6 @@ pub(crate) fn reread(config: &Config) -> Result<Config, FatalError> {
         let cause = format!("{} is not a regular file", path.display());
         return Err(FatalError::new(Exit::Configuration, "cannot reload", &cause, "restart the node"));
     }
-    let advertise = config.advertise.clone().filter(|_| config.is_advertise_overridden);
+    let advertise = if config.is_advertise_overridden { config.advertise.clone() } else { None };
     Ok(Config::read_with(path, advertise, &config.environment)?)
 }

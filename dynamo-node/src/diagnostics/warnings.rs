@@ -62,10 +62,13 @@ struct Series {
 impl Series {
     /// The median time between bursts, if there are enough.
     fn interval(&self) -> Option<Duration> {
+        if self.bursts.len() != BURSTS {
+            return None;
+        }
         let pairs = self.bursts.iter().zip(self.bursts.iter().skip(1));
         let mut gaps: Vec<_> = pairs.map(|(earlier, later)| *later - *earlier).collect();
         gaps.sort_unstable();
-        gaps.get(gaps.len() / 2).copied().filter(|_| self.bursts.len() == BURSTS)
+        gaps.get(gaps.len() / 2).copied()
     }
 
     fn is_over(&self, now: Instant) -> bool {

@@ -283,7 +283,7 @@ impl Lifecycle {
                 missing_quorum(lists.map(|list| cluster.in_site_of(node, list)), &state.down, needed)
             }
         };
-        let members = cluster.filter(|_| !has_left).map(|cluster| &cluster.members);
+        let members = if has_left { None } else { cluster.map(|cluster| &cluster.members) };
         state.is_leaving =
             members.and_then(|members| members.get(&node)).is_some_and(|own| own.status == Status::Leaving);
         let reach = match state.cluster {

@@ -238,7 +238,9 @@ impl Peers {
             let minimum = paths.iter().map(|path| path.min_rtt);
             let smoothed = paths.iter().map(|path| path.rtt);
             // QUIC's round-trip estimates do not update during an outage.
-            peer.distance.measure(minimum.min().zip(smoothed.min()).filter(|_| liveness != Liveness::Down));
+            let round_trips =
+                if liveness == Liveness::Down { None } else { minimum.min().zip(smoothed.min()) };
+            peer.distance.measure(round_trips);
             peer.distance.probe(&self.endpoint, *peer.address.borrow());
             peer.backlog.end_second(liveness == Liveness::Up);
             let has_loss = peer.quality.count(paths, liveness == Liveness::Down);

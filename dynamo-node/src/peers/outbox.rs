@@ -125,7 +125,8 @@ impl Peers {
         };
         let urgency = urgency_of(&envelope.body, payload.len());
         // Priorities hold only within one connection.
-        let shared = self.shared_connection(envelope.to).filter(|_| urgency.traffic != Traffic::Control);
+        let shared =
+            if urgency.traffic == Traffic::Control { None } else { self.shared_connection(envelope.to) };
         self.overflow.send(shared.unwrap_or(connection), self.charged(&envelope.body, payload), urgency)
     }
 

@@ -198,7 +198,8 @@ impl NodeSelector<'_> {
 /// Locks a node for this process. Returns `None` if it is already locked or running.
 fn try_claim(node: &NodeDir) -> Result<Option<PidFile>, DevError> {
     match PidFile::claim(&node.supervisor_lock()) {
-        Ok(supervisor_lock) => Ok(Some(supervisor_lock).filter(|_| node.running_pid().is_none())),
+        Ok(supervisor_lock) if node.running_pid().is_none() => Ok(Some(supervisor_lock)),
+        Ok(_) => Ok(None),
         Err(error) => match error.why {
             ClaimFailure::Held { .. } | ClaimFailure::HeldByUnknown => Ok(None),
             ClaimFailure::File(source) => Err(DevError::file("lock", &error.path)(source)),

@@ -124,8 +124,8 @@ impl Manifest {
         let follows = |pair: &[u16]| matches!(pair, [one, next] if one.checked_add(1) == Some(*next));
         let is_usable = |port: &u16| !known.contains(port) && is_free((Ipv4Addr::LOCALHOST, *port).into());
         let last = self.ports.iter().chain(known).max().copied().unwrap_or(BASE_PORT);
-        let next = last.checked_add(1).filter(|_| self.ports.len() > 1 && self.ports.windows(2).all(follows));
-        if let Some(next) = next.filter(is_usable) {
+        let is_consecutive = self.ports.len() > 1 && self.ports.windows(2).all(follows);
+        if is_consecutive && let Some(next) = last.checked_add(1).filter(is_usable) {
             return Ok(next);
         }
         free_ports(8)?.into_iter().find(|port| is_usable(port)).ok_or(DevError::NoPorts)
@@ -141,7 +141,9 @@ impl Manifest {
         let nodes =
             nodes_of_sites(args)?.or(args.nodes).unwrap_or_else(|| NODES.max(args.zones.unwrap_or_default()));
         let replicas = args.replicas.or(args.replicas_per_zone).unwrap_or_else(|| nodes.min(REPLICAS));
-        if let Some(flag) = link_flag(args).filter(|_| args.zones.is_none()) {
+        if let Some(flag) = link_flag(args)
+            && args.zones.is_none()
+        {
             return Err(DevError::Usage(format!("{flag} applies between zones; add --zones 3")));
         }
         for (flag, count) in [("--zones", args.zones.unwrap_or_default()), ("--replicas", replicas)] {

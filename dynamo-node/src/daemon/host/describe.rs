@@ -15,12 +15,15 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
     let program = env::current_exe().map_or_else(|_| "dynamo-node".to_owned(), |path| absolute(&path));
     let mut start =
         config.file.as_deref().map(|file| vec![program, "run".into(), "--config".into(), absolute(file)]);
-    if let (Some(start), Some(advertise), true) =
-        (&mut start, &config.advertise, config.is_advertise_overridden)
+    if config.is_advertise_overridden
+        && let Some(start) = &mut start
+        && let Some(advertise) = &config.advertise
     {
         start.extend(["--advertise".into(), advertise.to_string()]);
     }
-    if let Some(start) = start.as_mut().filter(|_| !config.environment.variables.is_empty()) {
+    if let Some(start) = &mut start
+        && !config.environment.variables.is_empty()
+    {
         let variables = config
             .environment
             .variables
@@ -33,7 +36,10 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
     Machine {
         host: host_name(),
         pid: std::process::id(),
-        unit: unit(&cgroups).filter(|_| is_service()).map(str::to_owned),
+        unit: match unit(&cgroups) {
+            Some(unit) if is_service() => Some(unit.to_owned()),
+            _ => None,
+        },
         start: start.unwrap_or_default(),
         data_dir: absolute(&config.data_dir),
         certificate_file: absolute(&config.tls.cert),

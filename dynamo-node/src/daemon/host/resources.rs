@@ -22,8 +22,10 @@ pub(crate) fn problems(config: &Config) -> Vec<HostProblem> {
     let swapped =
         process::swapped_bytes().filter(|&bytes| is_deployed && Some(4 * bytes) > process::resident_bytes());
     let memory_warning = if is_deployed { config.current_memory_warning() } else { None };
+    let storage_problem =
+        if is_deployed { Mounts::read().kind_of(&config.data_dir).and_then(storage) } else { None };
     let found = [
-        Mounts::read().kind_of(&config.data_dir).and_then(storage).filter(|_| is_deployed),
+        storage_problem,
         throttled.filter(|&percent| percent >= 50).map(|percent| {
             let detail = format!("it was stopped in {percent}% of scheduler periods: raise CPUQuota, or the container's CPU limit");
             problem("is throttled by a CPU limit", detail)

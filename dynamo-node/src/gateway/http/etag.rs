@@ -13,7 +13,11 @@ use super::render::{HttpResponse, Problem, with_header};
 pub(super) fn written_version(past: &CausalContext) -> Option<Version> {
     let written = past.stamp?.wall;
     let mut dots = past.clock.entries().filter(|(_, at)| *at == written).map(|(dot, _)| dot);
-    let dot = past.lww.map(|(_, dot)| dot).or_else(|| dots.next().filter(|_| dots.next().is_none()))?;
+    let only_dot = || {
+        let first = dots.next()?;
+        dots.next().is_none().then_some(first)
+    };
+    let dot = past.lww.map(|(_, dot)| dot).or_else(only_dot)?;
     Some(Version::of_dots([[dot.actor.0, dot.counter]]))
 }
 

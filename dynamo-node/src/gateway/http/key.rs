@@ -38,7 +38,8 @@ impl Call {
         if put.value.is_none() && put.context.is_none() && !self.backend.is_linearizable(self.bucket) {
             put.context = Some(self.read(put.key.clone()).await?.context);
         }
-        let time_to_live_ms = put.time_to_live_ms.or(self.query.ttl_ms).filter(|_| put.value.is_some());
+        let time_to_live_ms =
+            if put.value.is_some() { put.time_to_live_ms.or(self.query.ttl_ms) } else { None };
         self.backend.put(self.bucket, Put { w: self.query.w, time_to_live_ms, ..put }).await
     }
 }

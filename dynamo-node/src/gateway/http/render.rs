@@ -239,7 +239,8 @@ impl<'de> de::Visitor<'de> for BytesVisitor {
 /// All siblings with their context. Tombstones are included only if there is also a value.
 pub(super) fn siblings_json(got: &Got) -> Value {
     let has_value = got.siblings.iter().any(|sibling| sibling.value.is_some());
-    let siblings = got.siblings.iter().filter(|_| has_value).map(|sibling| {
+    let shown = if has_value { got.siblings.as_slice() } else { &[] };
+    let siblings = shown.iter().map(|sibling| {
         let value = sibling.value.as_ref().map(|value| bytes_json(value.as_bytes()));
         json!({ "value": value, "written_ms": sibling.wall_ms, "expires_ms": sibling.expires_ms })
     });

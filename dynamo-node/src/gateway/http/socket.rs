@@ -64,7 +64,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for &Socket<S> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let state = &mut *self.state();
-        if let Some(byte) = state.peeked.take_if(|_| buffer.remaining() > 0) {
+        if buffer.remaining() > 0
+            && let Some(byte) = state.peeked.take()
+        {
             buffer.put_slice(&[byte]);
             return Poll::Ready(Ok(()));
         }

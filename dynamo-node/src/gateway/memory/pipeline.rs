@@ -93,7 +93,10 @@ impl<J> Queue<J> {
     where
         J: Job<T>,
     {
-        let &((number, access), _) = self.waiting.front().filter(|_| self.is_ready())?;
+        let &((number, access), _) = self.waiting.front()?;
+        if !self.is_ready() {
+            return None;
+        }
         self.running = self.running + 1;
         self.access = access;
         if access == Access::Write

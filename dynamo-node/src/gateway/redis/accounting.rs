@@ -42,9 +42,11 @@ pub(super) fn throttle(session: &mut Session, request: &mut Request) {
     }
     let Database { caller, backend, .. } = &*session.database;
     let cost = cost(request);
-    let admission = match session.admission.take().filter(|_| session.transaction.is_some()) {
-        Some(admission) => admission.map(|()| caller.add_cost(backend, cost as usize)),
-        None => caller
+    let admission = match session.admission.take() {
+        Some(admission) if session.transaction.is_some() => {
+            admission.map(|()| caller.add_cost(backend, cost as usize))
+        }
+        _ => caller
             .charge(backend, cost)
             .map_err(|limited| Prefix::TryAgain.error(limited).tagged(ErrorCode::RateLimited)),
     };
@@ -123,7 +125,10 @@ impl Running {
             stats.errors.fetch_add(1, Relaxed);
             let is_probe = error.prefix != Prefix::WrongPass && find(PROBES, self.name.as_bytes()).is_some();
             let bucket = self.database.bucket().ok().flatten().map(|bucket| bucket.id);
-            let key = ErrorKey { code: error.code.filter(|_| !is_probe)?, bucket, command: Some(self.name) };
+            if is_probe {
+                return None;
+            }
+            let key = ErrorKey { code: error.code?, bucket, command: Some(self.name) };
             Some(if may_quote_input(self.name, key.code) { key.into() } else { key.with_message(error) })
         });
         self.database.caller.meter.count(self.cost.into(), error);

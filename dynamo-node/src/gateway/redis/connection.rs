@@ -220,7 +220,7 @@ impl Connection<'_> {
                     // Waiting for memory does not count against the client's timeout.
                     self.active = Instant::now();
                     let is_same_wait = self.input.len() == before && self.running.is_empty();
-                    let since = starved_since.filter(|_| is_same_wait).unwrap_or(self.active);
+                    let since = if is_same_wait { starved_since.unwrap_or(self.active) } else { self.active };
                     let Err(exhausted) = self.pool.keep_waiting(since) else {
                         self.starved_since = Some(since);
                         return None;

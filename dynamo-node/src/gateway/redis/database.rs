@@ -188,7 +188,7 @@ impl Database {
         is_shown: bool,
     ) -> Result<(), Error> {
         let read = got.map(|got| &got.context);
-        let shown = read.filter(|_| is_shown).cloned();
+        let shown = if is_shown { read.cloned() } else { None };
         if let (Command::Set { context, .. }, Some(_)) = (&mut command, &shown) {
             context.clone_from(&shown);
         }
@@ -196,7 +196,8 @@ impl Database {
         let is_seen =
             is_shown || !matches!(command, Command::Expire(..)) || self.last_context(key).as_ref() == read;
         // After an error the client has seen nothing.
-        if let Some(context) = self.write(key, command, got).await?.unwrap_or(shown).filter(|_| is_seen) {
+        let context = self.write(key, command, got).await?.unwrap_or(shown);
+        if is_seen && let Some(context) = context {
             self.remember_context(key, context);
         }
         Ok(())

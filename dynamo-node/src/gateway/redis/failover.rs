@@ -56,7 +56,7 @@ async fn ready_peers(backend: &Backend) -> Vec<Endpoint> {
 pub(super) async fn best_node(database: &Database) -> Option<Endpoint> {
     let backend = &database.backend;
     backend.lifecycle().expect_sentinel_clients();
-    let own = Endpoints::own(&backend.server).filter(|_| can_serve(database));
+    let own = if can_serve(database) { Endpoints::own(&backend.server) } else { None };
     if own.as_ref().is_some_and(|own| own.is_ready) {
         return own;
     }

@@ -185,7 +185,10 @@ async fn serve(backend: &Backend, bucket: Bucket, id: &QueueId) {
         for (reply, result) in replies.into_iter().zip(results) {
             drop(reply.send(result));
         }
-        if let Some(time) = commit_time.filter(|_| is_busy && !has_reservations(backend)) {
+        if let Some(time) = commit_time
+            && is_busy
+            && !has_reservations(backend)
+        {
             let fraction = f64::from(getrandom::u32().unwrap_or(u32::MAX)) / f64::from(u32::MAX);
             sleep(time.mul_f64(PAUSE_COMMITS_MAX).min(PAUSE_MAX).mul_f64(fraction)).await;
         }

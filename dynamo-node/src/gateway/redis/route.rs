@@ -62,7 +62,8 @@ impl Database {
         let operation = &call.operation;
         let got = self.fetch_before_write(key).await?;
         // A plain write that copies the value or its TTL would reset a typed key, and could undo a concurrent update.
-        match got.as_ref().filter(|_| command != Command::Delete) {
+        let copied = if command == Command::Delete { None } else { got.as_ref() };
+        match copied {
             Some(got) if DataType::of(got).is_some() => self.change_typed(bucket, key, call, got).await,
             Some(got) if is_conditionally_written(got) => {
                 // A client that has seen this version keeps its context through the change.
@@ -161,7 +162,10 @@ impl Database {
             .collect();
         // A coordinator of release 0.3 applies the other operations, and the replies must reflect that.
         let is_aborted = aborts_at_limit && !updated.is_written && abort_at_limit(&mut outcomes);
-        if let Some(context) = updated.context.filter(|_| is_seen && !is_aborted) {
+        if let Some(context) = updated.context
+            && is_seen
+            && !is_aborted
+        {
             self.remember_context(key, context);
         }
         Ok(updated.is_applied.then_some(outcomes))

@@ -83,8 +83,10 @@ impl Session {
     pub(super) async fn verify(&mut self, name: &[u8], arguments: &[Bytes]) {
         let secret = if name.eq_ignore_ascii_case(b"hello") {
             Hello::parse(arguments).ok().and_then(|hello| hello.secret)
+        } else if name.eq_ignore_ascii_case(b"auth") {
+            arguments.last()
         } else {
-            arguments.last().filter(|_| name.eq_ignore_ascii_case(b"auth"))
+            None
         };
         self.verify_error = None;
         if let Some(secret) = secret {
@@ -119,7 +121,9 @@ impl Session {
             transaction.queue(command, arguments)?;
             return Ok(Work::Done(Ok(Reply::Status("QUEUED"))));
         }
-        if let Some(transaction) = self.transaction.take_if(|_| command.name == "exec") {
+        if command.name == "exec"
+            && let Some(transaction) = self.transaction.take()
+        {
             return transaction.execute(self).map(Work::Alone);
         }
         let database = || self.database.authorise(command.access).map(|()| Arc::clone(&self.database));

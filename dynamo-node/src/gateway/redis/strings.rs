@@ -133,11 +133,9 @@ pub(super) async fn get_siblings(database: &Database, args: &[Bytes]) -> Outcome
     }
     database.remember_context(&key, got.context.clone());
     let has_value = !matches!(Found::of(&got), Found::Nothing);
-    let values = got
-        .siblings
-        .into_iter()
-        .filter(|_| has_value)
-        .map(|sibling| sibling.value.map_or(Reply::Null, |value| Reply::Bulk(value.0)));
+    let shown = if has_value { got.siblings } else { Vec::new() };
+    let values =
+        shown.into_iter().map(|sibling| sibling.value.map_or(Reply::Null, |value| Reply::Bulk(value.0)));
     Ok(Reply::Array([Reply::text(got.context.to_string())].into_iter().chain(values).collect()))
 }
 

@@ -91,7 +91,7 @@ impl Command {
 
     pub(super) fn claim(&self, arguments: &[Bytes]) -> Claim {
         let mut keys = self.keys(arguments);
-        let key = keys.next().filter(|_| keys.len() == 0).cloned();
+        let key = if keys.len() == 1 { keys.next().cloned() } else { None };
         Claim { key, access: self.access, returns_value: (self.returns_value)(arguments) }
     }
 }

@@ -53,7 +53,7 @@ impl Clients {
         let window_ms = u64::from(seconds) * 1_000;
         sample.retain(|(at_ms, _)| now_ms - at_ms < window_ms);
         // On a busy node, the sample covers only the end of the window.
-        let oldest = sample.front().filter(|_| sample.len() == SAMPLES_MAX);
+        let oldest = if sample.len() == SAMPLES_MAX { sample.front() } else { None };
         let covered_ms = oldest.map_or(window_ms, |(at_ms, _)| now_ms - at_ms);
         let weight = u64::from(ONE_IN) * window_ms / covered_ms.max(1);
         let mut by_key = BTreeMap::<_, BTreeMap<ClientId, u64>>::new();

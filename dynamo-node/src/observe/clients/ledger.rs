@@ -60,7 +60,7 @@ impl Key for (ClientId, ErrorKey) {
     }
 
     fn catch_all(&self) -> Self {
-        let command = self.1.command.filter(|_| self.1.code == ErrorCode::RefusedCommand);
+        let command = if self.1.code == ErrorCode::RefusedCommand { self.1.command } else { None };
         (self.0.catch_all(), ErrorKey { bucket: None, command, ..self.1 })
     }
 }

@@ -187,7 +187,7 @@ impl Operation {
         entry.disk_us = u64::from(timing.disk_us).min(total_us);
         entry.network_us = u64::from(timing.network_us).min(total_us - entry.disk_us);
         entry.queue_us = total_us - entry.disk_us - entry.network_us;
-        entry.replica = timing.replica.filter(|_| result.is_ok()).map(name_of);
+        entry.replica = if result.is_ok() { timing.replica.map(name_of) } else { None };
         entry.forwarded_to = timing.forwarded_to.map(name_of);
         entry.error = result.err().map(|(code, _)| code.to_string());
         entry

@@ -116,8 +116,8 @@ impl HotKeys {
         // Drop keys with less than one operation in eight seconds.
         self.tracked.retain(|tracked| tracked.operations >= ONE);
         let is_full = self.tracked.len() == TRACKED_MAX;
-        self.min_count =
-            self.tracked.iter().map(|tracked| tracked.operations).min().filter(|_| is_full).unwrap_or(0);
+        let counts = self.tracked.iter().map(|tracked| tracked.operations);
+        self.min_count = if is_full { counts.min().unwrap_or(0) } else { 0 };
     }
 
     /// The hottest keys, in descending order.

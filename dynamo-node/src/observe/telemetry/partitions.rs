@@ -50,10 +50,11 @@ impl Window {
     pub(crate) fn report(&self, ring_version: u64, seconds: u32) -> LoadReport {
         let mut report = LoadReport::default();
         let mut sum = ByPartition::default();
-        for second in self.seconds.iter().take(seconds as usize).filter(|_| self.ring_version == ring_version)
-        {
-            report.seconds += 1;
-            second.iter().for_each(|&(partition, traffic)| sum.of(partition).absorb(traffic));
+        if self.ring_version == ring_version {
+            for second in self.seconds.iter().take(seconds as usize) {
+                report.seconds += 1;
+                second.iter().for_each(|&(partition, traffic)| sum.of(partition).absorb(traffic));
+            }
         }
         LoadReport { traffic: sum.take(), ..report }
     }

@@ -99,7 +99,9 @@ impl UsageService {
         let requested_at = Instant::now();
         let mut refreshed = self.refreshed.lock().await;
         let began = Instant::now();
-        if let Some((sources, metadata)) = self.sources().filter(|_| *refreshed < Some(requested_at)) {
+        if let Some((sources, metadata)) = self.sources()
+            && *refreshed < Some(requested_at)
+        {
             self.latest.send_replace(Arc::new(sources.gather(&metadata.state).await));
             *refreshed = Some(began);
         }

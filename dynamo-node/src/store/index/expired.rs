@@ -42,8 +42,10 @@ pub(crate) struct Expired {
 impl Expired {
     /// The counters that a write of this row has to update.
     pub(crate) fn covering(&mut self, partition: PartitionId, row: &Row) -> Option<&mut Deadlines> {
-        let deadlines =
-            self.partitions.get_mut(&partition).filter(|_| self.buckets.contains(&row.bucket()))?;
+        let deadlines = self.partitions.get_mut(&partition)?;
+        if !self.buckets.contains(&row.bucket()) {
+            return None;
+        }
         (deadlines.is_complete || Some(row) <= deadlines.cursor.as_ref()).then_some(deadlines)
     }
 }

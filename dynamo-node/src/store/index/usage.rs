@@ -46,7 +46,10 @@ impl ShardUsage {
     /// Accounts for a write. `before` is `None` if the old record is unreadable.
     pub(crate) fn replace(&mut self, row: &Row, before: Option<Usage>, after: Usage) {
         let Some(before) = before else { return self.invalidate(row.token()) };
-        let Some(partitions) = self.partitions.filter(|_| before != after) else { return };
+        if before == after {
+            return;
+        }
+        let Some(partitions) = self.partitions else { return };
         let partition = partitions.of(row.token());
         adjust(self.counts.entry(partition).or_default(), row.bucket(), before, after);
         if let Some(recount) = self.recounts.get_mut(&partition)

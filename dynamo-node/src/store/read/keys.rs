@@ -146,7 +146,10 @@ impl StoreState {
                 });
             }
         }
-        let until = found.last().filter(|_| found.len() >= limit).map_or(range.last, |(row, _)| row.token());
+        let until = match found.last() {
+            Some((row, _)) if found.len() >= limit => row.token(),
+            _ => range.last,
+        };
         Some(IndexedKeys { keys: found, until })
     }
 }

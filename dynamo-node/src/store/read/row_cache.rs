@@ -95,7 +95,7 @@ impl RowCache {
             }
         }
         let was_here = [state.new.remove(row), state.old.remove(row)].into_iter().any(|here| here.is_some());
-        if let Some(object) = object.filter(|_| was_here) {
+        if was_here && let Some(object) = object {
             self.insert(&mut state, row.clone(), object.clone());
         }
     }

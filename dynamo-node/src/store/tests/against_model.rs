@@ -35,7 +35,7 @@ pub(super) fn query(script: &mut Script) -> StoreQuery {
         0 if script.one_in(2) => {
             let known = script.model.store.objects.get(&row).map_or(RecordHash(0), |record| record.hash());
             let leaf = script.model.store.leaf(leaf_of(row.token()));
-            let known_leaf = short_leaf(leaf).filter(|_| after.is_some());
+            let known_leaf = if after.is_some() { short_leaf(leaf) } else { None };
             StoreQuery::HeldUnless { row, partition, known, known_leaf }
         }
         0 => StoreQuery::Held { row, partition },

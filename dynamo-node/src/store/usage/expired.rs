@@ -33,11 +33,17 @@ impl StoreState {
             if usage.expired.buckets != *buckets {
                 usage.expired = Expired { buckets: buckets.clone(), ..Expired::default() };
             }
+            if buckets.is_empty() {
+                continue;
+            }
             // Also those that another replica reports, since they are needed as soon as it fails.
-            for (partition, counts) in usage.counts.iter().filter(|_| !buckets.is_empty()) {
+            for (partition, counts) in &usage.counts {
                 if counts.iter().any(|(bucket, held)| held.expiring > 0 && buckets.contains(bucket)) {
                     let expired = usage.expired.partitions.entry(*partition).or_default().advance(now_ms);
-                    for (&bucket, &expired) in expired.iter().filter(|_| wanted.contains(partition)) {
+                    if !wanted.contains(partition) {
+                        continue;
+                    }
+                    for (&bucket, &expired) in expired {
                         sum.buckets.entry(bucket).and_modify(|usage| *usage -= expired);
                     }
                 }

@@ -111,6 +111,7 @@ impl StoreState {
         })?;
         let is_full =
             rows.len() >= limits.0 || rows.iter().map(|(_, size)| bytes(size)).sum::<usize>() >= limits.1;
-        Ok(Page { next: rows.last().filter(|_| is_full).map(|(row, _)| row.clone()), rows })
+        let next = if is_full { rows.last().map(|(row, _)| row.clone()) } else { None };
+        Ok(Page { rows, next })
     }
 }

@@ -59,10 +59,10 @@ impl StoreState {
     }
 
     pub(in crate::store) fn save_usage(&self) {
-        let Some(partitions) = self.usage(0).partitions.filter(|_| self.has_space() && self.check_journal())
-        else {
+        let Some(partitions) = self.usage(0).partitions else { return };
+        if !self.has_space() || !self.check_journal() {
             return;
-        };
+        }
         let of_partition = |partition| {
             let usage = self.usage(self.shard_of(partitions.first_token(partition)));
             let root = (!usage.recounts.contains_key(&partition)).then(|| self.root(partitions, partition));

@@ -55,7 +55,10 @@ pub(crate) fn step(state: &StoreState, queues: &[Arc<TaskQueue>]) -> bool {
     let build = state.keys.build().clone();
     let shard = state.shard_of_build(&build);
     let may_write = state.keys.is_maintained(state.directory.protocol()) && state.disk_refusal().is_none();
-    let Some(queue) = shard.and_then(|shard| queues.get(shard)).filter(|_| may_write) else { return false };
+    if !may_write {
+        return false;
+    }
+    let Some(queue) = shard.and_then(|shard| queues.get(shard)) else { return false };
     match build {
         Build::Clear(after) => drop(state.clear_page(after.as_ref())),
         Build::Fill(first) => {
@@ -129,7 +132,10 @@ impl StoreState {
             .ok()?;
         let is_full =
             page.len() >= PAGE.0 || page.iter().map(|(_, read)| size(read)).sum::<usize>() >= PAGE.1;
-        let until = page.last().filter(|_| is_full).map_or(last, |(row, _)| row.token());
+        let until = match page.last() {
+            Some((row, _)) if is_full => row.token(),
+            _ => last,
+        };
         let next = until.0.checked_add(1).map(Token);
         let entries = page.into_iter().map(|(row, (summary, _))| {
             ((Space::Index, layout::key_entry_of(&row)), Some(encoding::encode_summary(summary)))

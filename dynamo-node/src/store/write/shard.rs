@@ -108,8 +108,9 @@ impl StoreShard {
                         Admitted::Op(op) => run(op, view, minters)?,
                         Admitted::Skipped(write_result) => (write_result, Vec::new()),
                     };
-                    if let Some(reason) =
-                        state.disk_refusal().filter(|_| !frees_space && needs_free_space(&changes, view))
+                    if let Some(reason) = state.disk_refusal()
+                        && !frees_space
+                        && needs_free_space(&changes, view)
                     {
                         minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
@@ -300,7 +301,9 @@ enum Admitted {
 /// The low-water mark is checked later, once the changes are known.
 fn admit(mut op: RowOp, view: &ShardView<'_>) -> Result<Admitted, StoreFailure> {
     let state = view.state;
-    if let Some(reason) = state.disk_refusal().filter(|_| !state.has_space()) {
+    if let Some(reason) = state.disk_refusal()
+        && !state.has_space()
+    {
         return Err(StoreFailure::Full(reason));
     }
     if op.kind.frees_space() {

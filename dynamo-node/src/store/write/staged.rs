@@ -74,7 +74,11 @@ impl StoreState {
                 }
                 objects += 1;
                 // After a crash, only a recount finds a collection that has just become one of the largest.
-                before.filter(|_| objects == 1 && !is_large).map(|before| (row.bucket(), before, after))
+                if objects == 1 && !is_large {
+                    before.map(|before| (row.bucket(), before, after))
+                } else {
+                    None
+                }
             };
             match &change {
                 Change::Object { row, record, replaces, .. } => {
@@ -158,9 +162,9 @@ impl StoreState {
                 let bytes = body.as_ref().map(encoding::encode_hint);
                 let length = bytes.as_ref().map(|bytes| bytes.len() as u64);
                 self.counters.hint(owner, before, length);
-                self.counters
-                    .removed_bytes
-                    .fetch_add(before.filter(|_| body.is_none()).unwrap_or(0), Relaxed);
+                if body.is_none() {
+                    self.counters.removed_bytes.fetch_add(before.unwrap_or(0), Relaxed);
+                }
                 staged.put(Space::Hints, layout::hint_key(owner, &row), bytes);
                 let hint = body.zip(length).map(|(body, bytes)| PendingHint { body, bytes });
                 overlay().hints.put(generation, (owner, row), hint);

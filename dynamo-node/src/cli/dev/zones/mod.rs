@@ -61,7 +61,10 @@ pub(super) fn parse_loss(text: &str) -> Result<u32, String> {
 fn scaled(number: &str, zeros: usize) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let is_valid = whole.starts_with(|first: char| first.is_ascii_digit()) && fraction.len() <= zeros;
-    format!("{whole}{fraction:0<zeros$}").parse().ok().filter(|_| is_valid)
+    if !is_valid {
+        return None;
+    }
+    format!("{whole}{fraction:0<zeros$}").parse().ok()
 }
 
 #[cfg(test)]

@@ -80,7 +80,7 @@ pub(in crate::gateway::http) fn document(
 
 /// A key of any type in a bulk read. A collection is an error unless the client asked for it, and so expects it.
 pub(in crate::gateway::http) fn line(call: &Call, got: &Got) -> Result<Value, Problem> {
-    let kind = DataType::of(got).and_then(Kind::from_collection).filter(|_| call.query.collections);
+    let kind = if call.query.collections { DataType::of(got).and_then(Kind::from_collection) } else { None };
     let document = document(call, kind, got).map_err(|mut problem| {
         problem.detail += ", or add ?collections";
         problem

@@ -22,9 +22,10 @@ impl Encoder<'_> {
     }
 
     fn text(&self, value: &Value) -> mlua::Result<LuaString> {
-        let text =
-            self.lua.coerce_string(value.clone())?.filter(|_| value.as_number().is_none_or(f64::is_finite));
-        text.ok_or_else(|| Error::runtime(format_args!("Cannot serialise {}", value.type_name())))
+        match self.lua.coerce_string(value.clone())? {
+            Some(text) if value.as_number().is_none_or(f64::is_finite) => Ok(text),
+            _ => Err(Error::runtime(format_args!("Cannot serialise {}", value.type_name()))),
+        }
     }
 
     fn value(&mut self, value: &Value, depth: usize) -> mlua::Result<()> {

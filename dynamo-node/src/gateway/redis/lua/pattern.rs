@@ -18,7 +18,7 @@ pub(super) fn find(
         from @ ..0 => text.len().saturating_add_signed(from),
         from => from.unsigned_abs().saturating_sub(1).min(text.len()),
     };
-    let anchored = pattern.strip_prefix(b"^").filter(|_| !is_plain);
+    let anchored = if is_plain { None } else { pattern.strip_prefix(b"^") };
     let mut matcher = Matcher { text, budget, captures: Vec::new() };
     for start in first..=anchored.map_or(text.len(), |_| first) {
         matcher.captures.clear();
