@@ -143,15 +143,7 @@ impl Worker {
                     let waited = arrived.elapsed();
                     for mut call in requests {
                         call.deduct(waited);
-                        let refusal = runtime.node.metadata().and_then(|metadata| {
-                            let failure = runtime.server.usage.refusal(&metadata.state, &call.request)?;
-                            Some(Response::new(metadata.state.version, Err(failure)))
-                        });
-                        let input = self.call(runtime, call);
-                        match refusal {
-                            Some(response) => self.reply(self.last_call, response, &runtime.server.records),
-                            None => drop(self.handle(runtime, now, input)),
-                        }
+                        self.handle_request(runtime, now, call);
                     }
                 }
             }
@@ -173,19 +165,36 @@ impl Worker {
     /// Feeds a peer message to the shard. Returns it if it changes the sender's state, which only the node
     /// can handle.
     fn handle_message(&mut self, runtime: &Runtime, now: Now, envelope: Envelope) -> Option<Envelope> {
-        let heard = (envelope.from, envelope.boot, now);
+        let sender = envelope.from;
+        let heard = (sender, envelope.boot, now);
         if let Some(Input::Peer(envelope)) = self.handle(runtime, now, Input::Peer(envelope)) {
             return Some(envelope);
         }
-        match self.heard.iter_mut().find(|(node, ..)| *node == heard.0) {
+        match self.heard.iter_mut().find(|(node, ..)| *node == sender) {
             Some(known) => *known = heard,
             None => self.heard.push(heard),
         }
         None
     }
 
-    fn call(&mut self, runtime: &Runtime, ClientCall { request, intake, to }: ClientCall) -> Input {
-        if let (ReplyTo::Gateway(_), Some(metadata)) = (&to, runtime.node.metadata()) {
+    /// Feeds a client's request to the shard, unless its bucket's quota refuses it.
+    fn handle_request(&mut self, runtime: &Runtime, now: Now, call: ClientCall) {
+        let refusal = runtime.node.metadata().and_then(|metadata| {
+            let failure = runtime.server.usage.refusal(&metadata.state, &call.request)?;
+            Some(Response::new(metadata.state.version, Err(failure)))
+        });
+        let input = self.register_call(runtime, call);
+        match refusal {
+            Some(response) => self.reply(self.last_call, response, &runtime.server.records),
+            None => drop(self.handle(runtime, now, input)),
+        }
+    }
+
+    /// Gives a request the next call id, and remembers where its response goes.
+    fn register_call(&mut self, runtime: &Runtime, ClientCall { request, intake, to }: ClientCall) -> Input {
+        if matches!(to, ReplyTo::Gateway(_))
+            && let Some(metadata) = runtime.node.metadata()
+        {
             self.recorder.count_pinned(&metadata.state, &request.verb, runtime.node.has_far_links());
         }
         self.last_call.0 += CALL_ID_STRIDE as u64;

@@ -219,7 +219,8 @@ impl Backend {
 
     pub(super) async fn put(&self, bucket: Bucket, put: Put) -> Result<Written, Failure> {
         let now_us = self.now_us();
-        Ok(self.put_at(bucket, put, now_us / 1_000, Stamping::At(now_us)).await?.1)
+        let (_, written) = self.put_at(bucket, put, now_us / 1_000, Stamping::At(now_us)).await?;
+        Ok(written)
     }
 
     /// Writes with a TTL that counts from `sent_ms`.
@@ -287,7 +288,11 @@ impl Backend {
             let earlier = std::mem::replace(timing, response.timing.unwrap_or_default());
             timing.disk_us = timing.disk_us.saturating_add(earlier.disk_us);
             timing.network_us = timing.network_us.saturating_add(earlier.network_us);
-            if let (Ok(Answer::Written(_)), Some(token), true) = (&response.result, token, is_first) {
+            let is_written = matches!(response.result, Ok(Answer::Written(_)));
+            if is_first
+                && is_written
+                && let Some(token) = token
+            {
                 self.sent_once().add(token, id);
             }
             is_first = false;
@@ -302,10 +307,8 @@ impl Backend {
     }
 
     async fn attempt(&self, request: Request, intake: Intake) -> Result<Response, Failure> {
-        match self
-            .dispatch(|to| self.server.dispatcher.request(vec![ClientCall { request, intake, to }]))
-            .await?
-        {
+        let submit = |to| self.server.dispatcher.request(vec![ClientCall { request, intake, to }]);
+        match self.dispatch(submit).await? {
             Reply::Client(response) => Ok(response),
             _ => Err(unexpected_response()),
         }

@@ -97,7 +97,7 @@ impl<J> Queue<J> {
         if !self.is_ready() {
             return None;
         }
-        self.running = self.running + 1;
+        self.running += 1;
         self.access = access;
         if access == Access::Write
             && self.waiting.len() > 1
@@ -214,7 +214,7 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
         }
         let Slot { claim, charge, reply } = self.slots.pop_front()?;
         self.first = self.first.wrapping_add(1);
-        self.held = self.held - charge.bytes();
+        self.held -= charge.bytes();
         if claim.returns_value {
             self.with_values -= 1;
             self.reply_bytes = charge.bytes().max(self.reply_bytes - self.reply_bytes / 4);

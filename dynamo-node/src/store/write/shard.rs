@@ -103,7 +103,7 @@ impl StoreShard {
                 let reports_losses_only = matches!(op.kind, OpKind::MergeEncoded { .. });
                 self.change(ticket, durability, |view, minters| {
                     let charge = use_of_write(&op);
-                    let minter = minters.get(&partition).copied();
+                    let minter_before = minters.get(&partition).copied();
                     let (mut write_result, changes) = match admit(op, view)? {
                         Admitted::Op(op) => run(op, view, minters)?,
                         Admitted::Skipped(write_result) => (write_result, Vec::new()),
@@ -115,12 +115,14 @@ impl StoreShard {
                         minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
                     }
-                    if let Some(Err(failure)) =
-                        charge.map(|charge| state.charge_write(charge, &mut write_result))
+                    if let Some(charge) = charge
+                        && let Err(failure) = state.charge_write(charge, &mut write_result)
                     {
                         // Nobody has seen the dot. A new actor for each refusal would grow the partition's clocks.
                         minters.remove(&partition);
-                        minters.extend(minter.map(|minter| (partition, minter)));
+                        if let Some(minter) = minter_before {
+                            minters.insert(partition, minter);
+                        }
                         return Err(failure);
                     }
                     let is_reported = !reports_losses_only
@@ -137,7 +139,7 @@ impl StoreShard {
             }),
             Task::Quarantine(ticket, step) => self.change(ticket, synced, |view, minters| {
                 quarantine(&step, view, minters)
-                    .map(|(put, changes)| (Some(Outcome::QuarantineProgress(put)), changes))
+                    .map(|(progress, changes)| (Some(Outcome::QuarantineProgress(progress)), changes))
             }),
             Task::DeleteQuarantined(ticket, row) => {
                 let forget = Change::QuarantineEntry { row, entry: None };
@@ -161,10 +163,8 @@ impl StoreShard {
                         found = answer(&query, &ShardView::new(state));
                     }
                 }
-                self.answer(
-                    ticket,
-                    found.map_err(Into::into).and_then(|found| state.charge_read(&query, found)),
-                );
+                let charged = found.map_err(Into::into).and_then(|found| state.charge_read(&query, found));
+                self.answer(ticket, charged);
             }
             Task::Keep(ticket, mut persisted) => {
                 // The new state may no longer show the loss.
