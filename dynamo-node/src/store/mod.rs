@@ -101,7 +101,8 @@ impl Store {
     /// Queues operations and returns at once. Submit them in batches: waking a thread costs more than an
     /// operation.
     pub fn submit(&self, ops: impl IntoIterator<Item = (Ticket, StoreOp)>) {
-        let (mut tasks, mut ops) = (<[Vec<Task>; merkle::STRIPES]>::default(), ops.into_iter());
+        let mut tasks = <[Vec<Task>; merkle::STRIPES]>::default();
+        let mut ops = ops.into_iter();
         while let Some((ticket, op)) = ops.next() {
             let (token, task) = task_of(ticket, op);
             if let Some(tasks) = tasks.get_mut(self.state.shard_of(token)) {
@@ -115,7 +116,7 @@ impl Store {
         for (queue, tasks) in self.queues.iter().zip(tasks).filter(|(_, tasks)| !tasks.is_empty()) {
             wakes_writer |= queue.add(tasks);
         }
-        if let Some(writer) = self.writer.as_ref().filter(|_| wakes_writer) {
+        if wakes_writer && let Some(writer) = &self.writer {
             // If the writer has stopped, it has already reported `Poisoned`.
             _ = writer.send(Vec::new());
         }
@@ -246,7 +247,8 @@ impl Drop for Store {
     fn drop(&mut self) {
         self.throttle_compaction(100);
         self.usage.stop();
-        (self.key_build, self.writer) = (None, None);
+        self.key_build = None;
+        self.writer = None;
         self.queues.iter().for_each(|queue| queue.close());
         for thread in self.threads.drain(..) {
             // A panic has already been reported as `Poisoned`.

@@ -72,8 +72,8 @@ impl Store {
         }
         let has_lost = pre_open_loss.is_some();
         let durable = Durable { boot, recovery, persisted: index.persisted, actors: index.actors };
-        (*counters.conflicts.get_mut(), *counters.quarantined.get_mut()) =
-            (index.conflicts, index.quarantined);
+        *counters.conflicts.get_mut() = index.conflicts;
+        *counters.quarantined.get_mut() = index.quarantined;
         let lanes = config.lanes.clamp(1, STRIPES);
         let row_cache_bytes = config.row_cache_bytes() / lanes as u64;
         let state = Arc::new(StoreState {
@@ -137,7 +137,8 @@ impl Opened {
 fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     let (to_writer, jobs) = channel();
     let (to_maintenance, wakes) = sync_channel(1);
-    let (queues, threads) = (Vec::new(), Vec::new());
+    let queues = Vec::new();
+    let threads = Vec::new();
     let (to_usage, usage_jobs) = channel();
     let usage = UsageReader(to_usage);
     let mut store = Store {
@@ -191,7 +192,9 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     store.threads.push(spawn(state, "store-reclaim".to_owned(), move || reclaim.work())?);
     let counted = Arc::clone(state);
     store.threads.push(spawn(state, "store-usage".to_owned(), move || usage::work(&counted, &usage_jobs))?);
-    let ((to_key_build, closing), indexed, queues) = (channel(), Arc::clone(state), store.queues.clone());
+    let (to_key_build, closing) = channel();
+    let indexed = Arc::clone(state);
+    let queues = store.queues.clone();
     store.key_build = Some(to_key_build);
     store
         .threads

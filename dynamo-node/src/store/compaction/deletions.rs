@@ -40,8 +40,8 @@ mod tests {
 
     #[test]
     fn regular_bursts_end_only_after_a_long_pause_a_sweep_or_on_a_full_disk() {
-        let (start, idle) =
-            (Instant::now(), Activity { has_removed: false, is_after_last_sweep: false, needs_space: false });
+        let start = Instant::now();
+        let idle = Activity { has_removed: false, is_after_last_sweep: false, needs_space: false };
         let ends = |otherwise: Activity| {
             let mut deletions = Deletions::new(Duration::from_secs(90));
             (0..999).find(|&second| {

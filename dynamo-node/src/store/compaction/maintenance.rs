@@ -70,11 +70,14 @@ impl Maintenance {
 
     fn watch(&self, flusher: &mut Flusher<'_, '_>) {
         let mut progress = Progress { seen: (0, 0), since: Instant::now() };
-        let (mut checked, mut wanted, mut removed_bytes) = (Instant::now(), Instant::now(), 0);
+        let mut checked = Instant::now();
+        let mut wanted = Instant::now();
+        let mut removed_bytes = 0;
         let mut deletions = Deletions::new(Duration::from_millis(
             QUIET_PASSES.saturating_mul(self.state.config.purge_interval_ms),
         ));
-        let (mut wait, mut full_bytes) = (INTERVAL, self.random_flush_size());
+        let mut wait = INTERVAL;
+        let mut full_bytes = self.random_flush_size();
         loop {
             if self.wakes.recv_timeout(wait) == Err(RecvTimeoutError::Disconnected) {
                 return;
@@ -123,9 +126,10 @@ impl Maintenance {
     /// Requests a flush once a large run of deletions has ended. While it lasts, memtables fill by
     /// themselves.
     fn notice_removals(&self, deletions: &mut Deletions, before: &mut u64) {
-        let (state, needs_space) = (&self.state, self.state.needs_space());
-        let (removed, has_swept) =
-            (state.counters.removed_bytes.load(Relaxed), state.has_swept.load(Relaxed));
+        let state = &self.state;
+        let needs_space = self.state.needs_space();
+        let removed = state.counters.removed_bytes.load(Relaxed);
+        let has_swept = state.has_swept.load(Relaxed);
         let is_moving = || {
             state.repair.persisted().0.is_some_and(|persisted| persisted.metadata.state.transition.is_some())
         };

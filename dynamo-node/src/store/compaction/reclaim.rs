@@ -89,8 +89,8 @@ impl Waste {
         if self.idle_intervals < IDLE_INTERVALS || (tombstones == 0 && !has_unflushed) {
             self.is_reclaiming = false;
         } else if !self.is_reclaiming || tombstones == 0 {
-            let (live, all) =
-                (RangeSize::sum(&state.sizes.by_range()), self.contents.value_bytes(&state.engine));
+            let live = RangeSize::sum(&state.sizes.by_range());
+            let all = self.contents.value_bytes(&state.engine);
             let dead = all.saturating_sub(live.bytes + live.records * size_of::<RecordHash>() as u64);
             self.is_reclaiming = dead >= BYTES_MIN && dead * 100 >= all * DEAD_PERCENT;
             if self.is_reclaiming && has_unflushed {
@@ -134,7 +134,8 @@ impl Reclaim {
     /// Runs until the maintenance thread stops.
     pub(crate) fn work(self) {
         let mut pause = INTERVAL;
-        let (mut waste, mut is_finishing) = (Waste::default(), false);
+        let mut waste = Waste::default();
+        let mut is_finishing = false;
         while self.closing.recv_timeout(pause) != Err(RecvTimeoutError::Disconnected) {
             let tombstones = self.state.engine.tombstones();
             let backlog = Backlog {
@@ -159,7 +160,8 @@ impl Reclaim {
     /// Compacts the hints after a handoff, and the index after many deletions, which listings would have to skip. No further
     /// writes may come to trigger either. Returns how long to pause.
     fn reclaim_hints_and_index(&self) -> Duration {
-        let (state, begun) = (&*self.state, Instant::now());
+        let state = &*self.state;
+        let begun = Instant::now();
         for space in [Space::Hints, Space::Index] {
             if let Some(due) = state.engine.mostly_deleted(space).filter(|due| due.bytes >= BYTES_MIN)
                 && if space == Space::Hints {
@@ -180,12 +182,14 @@ impl Reclaim {
     /// Compacts once and returns how long to pause.
     fn reclaim_objects(&self) -> Duration {
         let engine = &self.state.engine;
-        let (tombstones, begun) = (engine.tombstones(), Instant::now());
+        let tombstones = engine.tombstones();
+        let begun = Instant::now();
         let compacted = self.compact_down();
         engine.failing.track("compact tombstones", &compacted);
         match compacted {
             Ok(true) => {
-                let (left, took) = (engine.tombstones(), begun.elapsed());
+                let left = engine.tombstones();
+                let took = begun.elapsed();
                 let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
                 tracing::debug!(removals = tombstones, left, took_ms, "compacted tombstones");
                 took.saturating_mul(PAUSE_FACTOR).max(INTERVAL)
@@ -197,12 +201,14 @@ impl Reclaim {
     /// Compacts all objects of a small store, or a few tables of a large one. Returns `false` if it made no
     /// progress.
     fn compact_down(&self) -> EngineResult<bool> {
-        let (state, engine) = (&*self.state, &self.state.engine);
+        let state = &*self.state;
+        let engine = &self.state.engine;
         // A major compaction blocks all others, so it is the last resort while throttled.
         let is_disk_full = state.counters.is_disk_full.load(Relaxed);
         let is_throttled = engine.throttle.is_throttled() && !is_disk_full;
         let prefers_major = !is_throttled || engine.plan_down().is_none();
-        let (due, compacted) = if let Some(due) = engine.plan_all(Space::Objects).filter(|_| prefers_major)
+        let (due, compacted) = if let Some(due) = engine.plan_all(Space::Objects)
+            && prefers_major
             && let Some(_claim) = state.claim_space(due.bytes)
         {
             let compact = || state.compact_all().map(|()| true);

@@ -255,7 +255,8 @@ impl StoreState {
         let claim = Claim { scheduler, bytes };
         let needed_bytes = claimed_bytes.saturating_add(self.needed_bytes());
         let free_bytes = free_bytes(&self.dir).unwrap_or_default();
-        let (is_short, wanted_bytes) = (bytes > 0 && free_bytes < needed_bytes, &scheduler.wanted_bytes);
+        let is_short = bytes > 0 && free_bytes < needed_bytes;
+        let wanted_bytes = &scheduler.wanted_bytes;
         if is_short && wanted_bytes.fetch_max(bytes, Relaxed) == 0 {
             tracing::warn!(
                 free_bytes,

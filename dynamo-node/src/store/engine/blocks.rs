@@ -236,7 +236,8 @@ impl CorruptBlock {
     fn affected_keys(&self, tree: &AnyTree) -> Result<Vec<ByteView>, LsmError> {
         let version = tree.current_version();
         // Tables are ordered from newest to oldest.
-        let (mut newer, mut older) = (BTreeSet::new(), BTreeSet::new());
+        let mut newer = BTreeSet::new();
+        let mut older = BTreeSet::new();
         let mut has_passed = false;
         for table in version.iter_tables() {
             if table.id() == self.table.id() {

@@ -73,7 +73,8 @@ impl Engine {
 
     /// The next compaction at this threshold. A trivial move has an empty plan.
     pub(crate) fn due(&self, space: Space, threshold: u8) -> Option<Plan> {
-        let (tree, key) = (self.tree(space), (space, threshold));
+        let tree = self.tree(space);
+        let key = (space, threshold);
         let version = tree.current_version().id();
         let choices = || self.compactions.choices.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, plan)) = choices().get(&key).filter(|(chosen_in, _)| *chosen_in == version) {
@@ -126,7 +127,9 @@ impl Engine {
         space: Space,
         compact: impl FnOnce(&AnyTree) -> Result<(), fjall::LsmError>,
     ) -> EngineResult<bool> {
-        let (tree, begun, compactions) = (&*self.tree(space), Instant::now(), &self.compactions);
+        let tree = &*self.tree(space);
+        let begun = Instant::now();
+        let compactions = &self.compactions;
         // Holding this makes this thread delete the input tables. fjall would do so under the lock that reads
         // take.
         let before = tree.current_version();
@@ -156,7 +159,8 @@ impl Engine {
         space: Space,
         write: impl FnOnce() -> EngineResult<()>,
     ) -> EngineResult<()> {
-        let (tree, orphans) = (self.tree(space), &self.compactions.orphans);
+        let tree = self.tree(space);
+        let orphans = &self.compactions.orphans;
         let first = tree.next_table_id();
         write().inspect(|()| self.open_tables()).inspect_err(|_| {
             orphans.lock().unwrap_or_else(PoisonError::into_inner).push((space, first..tree.next_table_id()));

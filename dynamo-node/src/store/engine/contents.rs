@@ -22,7 +22,9 @@ impl TableContents {
         let version = engine.tree(Space::Objects).current_version();
         let size = |table: &Table| self.0.get(&table.id()).copied().or_else(|| uncompressed_bytes(table));
         self.0 = version.iter_tables().filter_map(|table| Some((table.id(), size(table)?))).collect();
-        let (mut rows, mut sampled, mut sample_bytes) = (0, 0, 0);
+        let mut rows = 0;
+        let mut sampled = 0;
+        let mut sample_bytes = 0;
         for table in version.iter_tables() {
             let keys = &table.metadata.key_range;
             rows += table.metadata.item_count;

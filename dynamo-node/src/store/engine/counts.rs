@@ -47,7 +47,8 @@ fn zero(path: &Path, at: u64) -> io::Result<()> {
 fn impossible_count(path: &Path) -> Option<u64> {
     let file = File::open(path).ok()?;
     let trailer_at = file.metadata().ok()?.len().checked_sub(TRAILER_BYTES as u64)?;
-    let (mut trailer, mut start) = ([0; TRAILER_BYTES], [0; 8]);
+    let mut trailer = [0; TRAILER_BYTES];
+    let mut start = [0; 8];
     file.read_exact_at(&mut trailer, trailer_at).ok()?;
     let toc_at = u64::from_le_bytes(*trailer.strip_prefix(TRAILER_MAGIC)?.last_chunk::<16>()?.first_chunk()?);
     file.read_exact_at(&mut start, toc_at).ok()?;

@@ -31,7 +31,8 @@ pub(super) fn filler(length: usize, last: &Slice, compression: CompressionType) 
 }
 
 fn encode(row: InternalValue, padding: usize, variant: u8, compression: CompressionType) -> Option<Vec<u8>> {
-    let (mut data, mut block) = (DataBlock::encode_into_vec(&[row], 16, 0.0).ok()?, Vec::new());
+    let mut data = DataBlock::encode_into_vec(&[row], 16, 0.0).ok()?;
+    let mut block = Vec::new();
     let mut trailer = data.split_off(data.len().checked_sub(TRAILER_BYTES)?);
     let reserved = trailer.get_mut(RESERVED)?.iter_mut().rev();
     reserved.zip(noise(usize::from(variant % 8), variant)).for_each(|(byte, noise)| *byte = noise);
@@ -57,7 +58,8 @@ mod tests {
                 let tombstone = InternalValue::new_tombstone(last.clone(), 7);
                 let shortest = encode(tombstone, 0, 0, compression).unwrap().len();
 
-                let large = (8_000..8_020).chain([1_048_700]).filter(|_| last.len() == 30);
+                let large =
+                    if last.len() == 30 { (8_000..8_020).chain([1_048_700]).collect() } else { Vec::new() };
                 for length in (0..300).chain(large).map(|more| shortest + more) {
                     let block = filler(length, &last, compression).unwrap_or_default();
                     assert_eq!(

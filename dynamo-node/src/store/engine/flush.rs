@@ -39,7 +39,8 @@ impl<'scope, 'env> Flusher<'scope, 'env> {
 
     /// Seals all memtables and starts their flush. Returns `false` if too many are already waiting.
     pub(crate) fn seal(&mut self) -> EngineResult<bool> {
-        let (engine, (sender, receiver)) = (self.engine, sync_channel(1));
+        let engine = self.engine;
+        let (sender, receiver) = sync_channel(1);
         if engine.flush_progress().0 > 0 || self.last.as_ref().is_some_and(|last| !last.is_finished()) {
             return engine.seal_memtables();
         }
@@ -68,7 +69,8 @@ impl<'a> Flush<'a> {
         let mut sealed = Vec::new();
         for space in Space::ALL {
             let keyspace = database.space(space);
-            let (lock, memtable) = (keyspace.tree.get_flush_lock(), keyspace.tree.active_memtable());
+            let lock = keyspace.tree.get_flush_lock();
+            let memtable = keyspace.tree.active_memtable();
             // Memtables must be flushed in order.
             let is_oldest = keyspace.sealed_memtable_count() == 0;
             if keyspace.rotate_memtable()? && is_oldest {
@@ -83,7 +85,8 @@ impl<'a> Flush<'a> {
         let mut progress = Progress { engine: self.engine, flushed_bytes: 0 };
         for (space, memtable, _lock) in self.sealed {
             let mut write = || self.engine.write_tables(space, || progress.write(space, &memtable));
-            let (began, mut written) = (Instant::now(), write());
+            let began = Instant::now();
+            let mut written = write();
             while written.as_ref().is_err_and(EngineError::is_out_of_files)
                 && began.elapsed() < DESCRIPTOR_WAIT
             {
@@ -102,7 +105,8 @@ struct Progress<'a> {
 
 impl Progress<'_> {
     fn write(&mut self, space: Space, memtable: &Memtable) -> EngineResult<()> {
-        let (engine, tree) = (self.engine, self.engine.tree(space));
+        let engine = self.engine;
+        let tree = self.engine.tree(space);
         // After a crash a table must not have rows of a batch whose other rows the journal lacks.
         engine.sync()?;
         let mut work = ThrottledWork::writing(&engine.throttle, TableFiles::of(&tree));

@@ -66,7 +66,8 @@ impl Contents {
     /// Parses a journal without its trailing zeros. `known` is a batch that this store wrote, and `before` the
     /// last sequence number in the older journals.
     pub(crate) fn of(bytes: &[u8], known: BatchId, before: Option<u64>) -> Self {
-        let (mut first, mut has_known) = (None, false);
+        let mut first = None;
+        let mut has_known = false;
         let (valid_bytes, last) = whole(bytes, 0, before, |batch| {
             first = first.or(Some(batch.number));
             has_known |= batch.checksum == known.checksum;
@@ -101,7 +102,8 @@ fn whole(
         && batch.number <= SEQUENCE_MAX
     {
         each(batch);
-        (at, last) = (end, Some(batch.number));
+        at = end;
+        last = Some(batch.number);
     }
     (at, last)
 }
@@ -218,7 +220,8 @@ mod tests {
 
     #[test]
     fn only_the_last_batch_may_be_torn() {
-        let (first, last) = (batch(7, &[b"milk", b"eggs"]), batch(12, &[&[b'x'; 40], b"bread"]));
+        let first = batch(7, &[b"milk", b"eggs"]);
+        let last = batch(12, &[&[b'x'; 40], b"bread"]);
         let first = [batch(5, &[b"flour"]), first].concat();
         let journal = [&first[..], &last].concat();
         assert_eq!(

@@ -52,7 +52,8 @@ impl Engine {
             return Some(self.path.clone());
         }
         if let Some(id) = next {
-            (live.journal, live.journal_id) = (live.journal + 1, id);
+            live.journal += 1;
+            live.journal_id = id;
             return None;
         }
         is_missing.then_some(path)
@@ -78,7 +79,8 @@ impl Engine {
     }
 
     fn missing_table(&self, space: Space) -> Option<PathBuf> {
-        let (tree, directory) = (self.tree(space), self.path(space).join("tables"));
+        let tree = self.tree(space);
+        let directory = self.path(space).join("tables");
         // The engine deletes no table of a version that is in use.
         let version = tree.current_version();
         let found = match numbered(&directory, "", "") {

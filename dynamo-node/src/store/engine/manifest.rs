@@ -62,8 +62,10 @@ fn prune_section(
         for _ in 0..runs {
             let mut run = Vec::new();
             for _ in 0..u32::from_le_bytes(take(&mut rest)?) {
-                let (number, kind): ([u8; 8], [u8; 1]) = (take(&mut rest)?, take(&mut rest)?);
-                let (checksum, offset): ([u8; 16], [u8; 8]) = (take(&mut rest)?, take(&mut rest)?);
+                let number: [u8; 8] = take(&mut rest)?;
+                let kind: [u8; 1] = take(&mut rest)?;
+                let checksum: [u8; 16] = take(&mut rest)?;
+                let offset: [u8; 8] = take(&mut rest)?;
                 if is_kept(u64::from_le_bytes(number)) {
                     run.push([&number[..], &kind, &checksum, &offset].concat());
                     kept.insert(u64::from_le_bytes(number), u128::from_le_bytes(checksum));
@@ -97,7 +99,8 @@ fn cut_short() -> io::Error {
 
 /// Verifies a table's file checksum, calling `between` after each chunk. A patched table fails this check.
 pub(crate) fn is_intact(path: &Path, checksum: u128, between: &mut dyn FnMut()) -> io::Result<bool> {
-    let (mut file, mut hasher) = (File::open(path)?, Xxh3::new());
+    let mut file = File::open(path)?;
+    let mut hasher = Xxh3::new();
     let mut chunk = vec![0; CHUNK_BYTES];
     loop {
         let read = file.read(&mut chunk)?;

@@ -164,8 +164,8 @@ impl Engine {
             |open: &&Database| !open.is_busy() && (1..=replay_bytes_max).contains(&open.memtable_bytes());
         let Some(database) = slot.as_ref().filter(is_ready) else { return Ok(()) };
         database.fjall.persist(PersistMode::SyncData)?;
-        let (ids, cache_bytes) =
-            (compression::SPACES.map(|space| database.space(space).id()), database.fjall.cache_capacity());
+        let ids = compression::SPACES.map(|space| database.space(space).id());
+        let cache_bytes = database.fjall.cache_capacity();
         self.compression_tried.store(true, Relaxed);
         // Opening deletes these tables, and their ids may then be used again.
         self.compactions.orphans.lock().unwrap_or_else(PoisonError::into_inner).clear();
@@ -274,10 +274,12 @@ impl Engine {
         durability: Durability,
     ) -> EngineResult<()> {
         let mode = if durability == Durability::Synced { PersistMode::SyncData } else { PersistMode::Buffer };
-        let (db, count) = (self.db(), rows.len());
+        let db = self.db();
+        let count = rows.len();
         let mut batch = OwnedWriteBatch::with_capacity(db.fjall.clone(), count).durability(Some(mode));
 
-        let (next, mut spaces) = (db.fjall.seqno(), SmallVec::<[Space; 3]>::new());
+        let next = db.fjall.seqno();
+        let mut spaces = SmallVec::<[Space; 3]>::new();
         for ((space, key), value) in rows {
             if !spaces.contains(&space) {
                 spaces.push(space);

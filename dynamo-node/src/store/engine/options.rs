@@ -37,7 +37,8 @@ pub(super) fn update(database: &Path, cache_bytes: u64) -> EngineResult<()> {
 
 /// Atomically stores the settings. It writes nothing if they are already set.
 pub(super) fn set(database: &Path, settings: impl IntoIterator<Item = Setting>) -> lsm_tree::Result<()> {
-    let (next, visible) = (SequenceNumberCounter::default(), SequenceNumberCounter::default());
+    let next = SequenceNumberCounter::default();
+    let visible = SequenceNumberCounter::default();
     let options = Config::new(database.join("keyspaces/0"), next.clone(), visible).open()?;
     next.set(options.get_highest_seqno().map_or(0, |highest| highest + 1));
     let mut has_changed = false;

@@ -25,7 +25,8 @@ pub(super) fn is_cacheable(block: BlockHandle, cache_bytes: u64) -> bool {
 /// Makes a keyspace write partitioned tables. Until compaction has replaced its other tables, their indexes and filters
 /// are pinned in memory if the cache cannot hold them.
 pub(super) fn settings(id: u64, keyspace: &Path, cache_bytes: u64) -> EngineResult<[Setting; 4]> {
-    let (yes, pins) = (&[1], &[u8::from(needs_pinning(keyspace, cache_bytes)?)]);
+    let yes = &[1];
+    let pins = &[u8::from(needs_pinning(keyspace, cache_bytes)?)];
     Ok([
         (id, "index_block_partitioning_policy", by_level(&[yes])),
         (id, "filter_block_partitioning_policy", by_level(&[yes])),
@@ -63,7 +64,8 @@ fn is_partitioned(table: &Path) -> bool {
 fn unpartitioned(table: &Table) -> impl Iterator<Item = BlockHandle> + use<> {
     let regions = &table.regions;
     let index = regions.index.is_none().then_some(regions.tli);
-    index.into_iter().chain(regions.filter.filter(|_| regions.filter_tli.is_none()))
+    let filter = if regions.filter_tli.is_none() { regions.filter } else { None };
+    index.into_iter().chain(filter)
 }
 
 #[cfg(test)]
@@ -92,7 +94,8 @@ mod tests {
 
     #[test]
     fn a_get_reads_little_in_an_older_store_before_and_after_compaction() {
-        let (dir, value) = (tempfile::tempdir().unwrap(), ByteView::from([7; 200]));
+        let dir = tempfile::tempdir().unwrap();
+        let value = ByteView::from([7; 200]);
         {
             let old = fjall::Database::builder(dir.path()).open().unwrap();
             let [objects, ..] = Space::ALL.map(|space| old.keyspace(space.name(), Default::default).unwrap());

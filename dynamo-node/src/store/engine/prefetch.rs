@@ -67,7 +67,8 @@ struct Lookup<'a> {
 impl Lookup<'_> {
     /// The key's newest row, which may be a tombstone.
     fn run(&self) -> Result<Option<InternalValue>, Cold> {
-        let (version, hash) = (self.tree.current_version(), Filter::get_hash(self.key));
+        let version = self.tree.current_version();
+        let hash = Filter::get_hash(self.key);
         for level in version.iter_levels() {
             for table in level.iter().filter_map(|run| run.get_for_key(self.key)) {
                 if self.passes_filter(table, hash).ok_or(Cold)?
@@ -113,7 +114,10 @@ impl Lookup<'_> {
         if let Some(block) = table.cache.get_block(id, handle.offset()) {
             return Some(block);
         }
-        let file = self.file(id).filter(|_| is_cacheable(handle, table.cache.capacity()))?;
+        let file = self.file(id)?;
+        if !is_cacheable(handle, table.cache.capacity()) {
+            return None;
+        }
         let compression = if kind == BlockType::Data {
             table.metadata.data_block_compression
         } else {

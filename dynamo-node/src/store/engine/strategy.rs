@@ -50,7 +50,8 @@ pub(super) fn level0_limit(tree: &AnyTree, space: Space, threshold: u8) -> u8 {
         return threshold;
     }
     let version = tree.current_version();
-    let (level0, all) = (version.l0(), version.iter_tables().map(|table| table.metadata.file_size));
+    let level0 = version.l0();
+    let all = version.iter_tables().map(|table| table.metadata.file_size);
     let room = (all.sum::<u64>() - level0.size()) / LEVEL0_PART;
     let tables = (room * level0.table_count() as u64).checked_div(level0.size()).unwrap_or(0);
     u8::try_from(tables).unwrap_or(u8::MAX).clamp(LEVEL0_TABLES, LEVEL0_TABLES_MAX)
@@ -58,10 +59,8 @@ pub(super) fn level0_limit(tree: &AnyTree, space: Space, threshold: u8) -> u8 {
 
 /// The strategy for a tree's next compaction.
 pub(super) fn strategy(tree: &AnyTree, space: Space, threshold: u8) -> Leveled {
-    let (leveled, limit) = (
-        Leveled::default().with_table_target_size(table_bytes(tree.disk_space())),
-        level0_limit(tree, space, threshold),
-    );
+    let leveled = Leveled::default().with_table_target_size(table_bytes(tree.disk_space()));
+    let limit = level0_limit(tree, space, threshold);
     if !(threshold.into()..limit.into()).contains(&tree.current_version().l0().table_count()) {
         return leveled.with_l0_threshold(threshold);
     }
@@ -88,7 +87,8 @@ mod tests {
     /// of the size.
     fn overwrite(strategy: impl Fn(&AnyTree) -> Leveled) -> (u64, u64) {
         const KEYS: u64 = 1_000;
-        let (dir, next) = (tempfile::tempdir().unwrap(), SequenceNumberCounter::default());
+        let dir = tempfile::tempdir().unwrap();
+        let next = SequenceNumberCounter::default();
         let tree = Config::new(dir.path(), next.clone(), SequenceNumberCounter::default())
             .data_block_compression_policy(CompressionPolicy::disabled())
             .open()
@@ -97,7 +97,9 @@ mod tests {
         (0..KEYS).for_each(put);
         tree.flush_active_memtable(0).unwrap();
         tree.major_compact(TABLE_BYTES / 1_000, SeqNo::MAX).unwrap();
-        let (loaded, mut written, mut sizes) = (tree.disk_space(), BTreeMap::new(), 0);
+        let loaded = tree.disk_space();
+        let mut written = BTreeMap::new();
+        let mut sizes = 0;
         for flush in 0..48 {
             (0..20).for_each(|write| put(xxh3_64(&[flush, write]) % KEYS));
             tree.flush_active_memtable(0).unwrap();

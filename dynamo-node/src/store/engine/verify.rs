@@ -59,7 +59,8 @@ impl Engine {
 
     /// Reads tables in full, throttled, and returns those whose file checksum does not match.
     pub(crate) fn verify_tables(&self, space: Space, ids: &BTreeSet<u64>) -> Suspect {
-        let (tree, mut work) = (self.tree(space), ThrottledWork::begin(&self.throttle));
+        let tree = self.tree(space);
+        let mut work = ThrottledWork::begin(&self.throttle);
         let mismatches = |table: &&Table| {
             ids.contains(&table.id())
                 && !manifest::is_intact(&table.path, table.checksum().into_u128(), &mut || work.pause())
@@ -94,13 +95,14 @@ mod tests {
             ingestion.finish().unwrap();
             engine.tables(Space::Index).remove(0)
         };
-        let (keyspaces, before) = (dir.path().join("keyspaces"), bytes_read_by_thread());
+        let keyspaces = dir.path().join("keyspaces");
+        let before = bytes_read_by_thread();
         assert!(!is_corrupt(&keyspaces).unwrap());
         let read = bytes_read_by_thread() - before;
         assert!(read < end / 20, "{read} of {end} bytes");
 
-        let (intact, file) =
-            (std::fs::read(&table).unwrap(), std::fs::File::options().write(true).open(table).unwrap());
+        let intact = std::fs::read(&table).unwrap();
+        let file = std::fs::File::options().write(true).open(table).unwrap();
         for offset in [100, end - 100] {
             file.write_all_at(b"damage", offset).unwrap();
             assert!(is_corrupt(&keyspaces).unwrap(), "at byte {offset}");

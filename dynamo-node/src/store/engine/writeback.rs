@@ -61,7 +61,8 @@ impl Writeback {
         let end = self.files.ids.get();
         let new = (self.next..end).filter_map(|table| File::open(self.files.path(table)).ok());
         self.growing.extend(new.map(|file| (file, 0)));
-        (self.next, self.unsynced_bytes) = (end, 0);
+        self.next = end;
+        self.unsynced_bytes = 0;
         for (file, synced_bytes) in std::mem::take(&mut self.growing) {
             let bytes = file.metadata()?.len();
             if bytes > synced_bytes {
