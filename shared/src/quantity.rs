@@ -73,7 +73,8 @@ pub fn size(text: &str) -> Result<u64, NotASize> {
             !text.is_empty() && text.len() <= 20 && text.bytes().all(|byte| byte.is_ascii_digit());
         are_digits.then(|| text.parse().ok()).flatten()
     };
-    let (whole, parts) = (digits(whole).ok_or_else(other)?, digits(part).ok_or_else(other)?);
+    let whole = digits(whole).ok_or_else(other)?;
+    let parts = digits(part).ok_or_else(other)?;
     if factor == 1 && parts > 0 {
         return Err(other());
     }

@@ -53,14 +53,20 @@ pub fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
     let mut star = None;
     loop {
         if let [b'*', rest @ ..] = pattern {
-            (pattern, star) = (rest, Some((rest, text)));
+            pattern = rest;
+            star = Some((rest, text));
             continue;
         }
         let [byte, after @ ..] = text else { return pattern.is_empty() };
         match (match_one(pattern, *byte), star) {
-            (Some(rest), _) => (pattern, text) = (rest, after),
+            (Some(rest), _) => {
+                pattern = rest;
+                text = after;
+            }
             (None, Some((rest, [_, later @ ..]))) => {
-                (pattern, text, star) = (rest, later, Some((rest, later)));
+                pattern = rest;
+                text = later;
+                star = Some((rest, later));
             }
             (None, _) => return false,
         }

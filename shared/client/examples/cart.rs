@@ -10,7 +10,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let item = std::env::args().nth(1).ok_or("name an item")?;
     let (_, profile) = Profiles::load(None)?.choose(None)?;
     let client = Client::connect(&profile).await?;
-    let (bucket, key) = ("default".parse()?, Key::new("cart:example")?);
+    let bucket = "default".parse()?;
+    let key = Key::new("cart:example")?;
     let mut cart = String::new();
     client
         .update(&bucket, &key, &UpdateOptions::default(), |siblings| {

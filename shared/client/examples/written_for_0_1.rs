@@ -12,7 +12,8 @@ use shared::key::{Key, Value};
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let (_, profile) = Profiles::load(None)?.choose(None)?;
     let client = Client::connect(&profile).await?;
-    let (bucket, key): (Name, Key) = ("default".parse()?, Key::new("program:1")?);
+    let bucket: Name = "default".parse()?;
+    let key: Key = Key::new("program:1")?;
 
     client.put(&bucket, &key, Value::from("milk"), &PutOptions::default()).await?;
     let got = client.get(&bucket, &key, &GetOptions::default()).await?;

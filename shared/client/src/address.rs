@@ -33,7 +33,8 @@ pub(crate) async fn resolve_within(
     for (index, text) in texts.iter().cloned().enumerate() {
         lookups.spawn(async move { (index, resolve_one(&text).await) });
     }
-    let (mut found, mut errors) = (BTreeMap::new(), BTreeMap::new());
+    let mut found = BTreeMap::new();
+    let mut errors = BTreeMap::new();
     let mut until = Instant::now() + limit;
     while let Ok(Some(answer)) = timeout_at(until, lookups.join_next()).await {
         match answer {

@@ -110,7 +110,8 @@ impl Client {
         options: &GetOptions,
         accepted: Options,
     ) -> Vec<Result<Got, ClientError>> {
-        let (mut gets, mut items) = (Vec::new(), Vec::new());
+        let mut gets = Vec::new();
+        let mut items = Vec::new();
         for (bucket, key) in keys {
             let get = self.build_get(bucket, key, options).await.map(|(_, get)| get);
             items.push(get.as_ref().ok().map(|get| Routed {
@@ -138,7 +139,8 @@ impl Client {
     pub async fn write_batch(&self, writes: Vec<BatchWrite>) -> Vec<Result<Written, ClientError>> {
         let default = self.dispatcher().settings.timeout;
         let timeout = writes.iter().map(|write| write.options.timeout.unwrap_or(default)).min();
-        let (mut puts, mut items) = (Vec::new(), Vec::new());
+        let mut puts = Vec::new();
+        let mut items = Vec::new();
         for BatchWrite { bucket, key, value, options, origin, needs_first_owner } in writes {
             // A put without a context replaces a deletion only if its coordinator has seen it, so both go to the same one.
             let suits_any_owner = options.context.is_some() && !needs_first_owner;
@@ -189,7 +191,8 @@ impl<'a> Batch<'a> {
 
     /// Uses few coordinators, because the writes of one share packets and syncs.
     fn groups(&self, items: Vec<Option<Routed>>) -> Vec<Group> {
-        let (mut open, mut full) = (BTreeMap::new(), Vec::new());
+        let mut open = BTreeMap::new();
+        let mut full = Vec::new();
         let ranks = self.client.ranks(self.map);
         for (position, item) in items.into_iter().enumerate() {
             let Some(Routed { token, suits_any_owner, item }) = item else { continue };

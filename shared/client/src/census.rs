@@ -59,7 +59,8 @@ impl Observer {
     #[doc(hidden)]
     pub async fn report_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<NodeReport> {
         let began = Instant::now();
-        let (mut tasks, mut answers) = (JoinSet::new(), BTreeMap::new());
+        let mut tasks = JoinSet::new();
+        let mut answers = BTreeMap::new();
         for (index, (address, within)) in targets.iter().copied().enumerate() {
             let observer = self.clone().with_timeout(within);
             tasks.spawn(async move { (index, observer.fetch(address, &Query::Status).await) });

@@ -306,7 +306,8 @@ impl Client {
     ) -> Result<Written, ClientError> {
         let mut completed = self.ask(map, token, call.clone(), deadline).await?;
         if let Answer::Outranked(rank) = completed.answer {
-            (call.options.stamping, call.writes_at) = (Stamping::Above(rank), None);
+            call.options.stamping = Stamping::Above(rank);
+            call.writes_at = None;
             completed = self.ask(map, token, call, deadline).await.map_err(outcome_unknown)?;
         }
         match completed {
@@ -325,7 +326,8 @@ impl Client {
     ) -> Result<(Arc<ClusterMap>, Put), ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
         map.quorum.with(None, options.w).map_err(|error| failed(error.into()))?;
-        let (bytes, max) = (value.as_ref().map_or(0, Value::len) as u64, map.value_bytes_max);
+        let bytes = value.as_ref().map_or(0, Value::len) as u64;
+        let max = map.value_bytes_max;
         if bytes > max {
             return Err(failed(Failure::ValueTooLong { bytes, max }));
         }
@@ -365,7 +367,8 @@ impl Client {
         call: Call,
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
-        let (dispatcher, partition) = (&self.inner.dispatcher, map.partitions.of(token));
+        let dispatcher = &self.inner.dispatcher;
+        let partition = map.partitions.of(token);
         let rounds_max = dispatcher.settings.rounds_max;
         let _slot = self.slot(deadline).await?;
         let mut candidates = route::owners_and_others(map, partition);
@@ -461,7 +464,8 @@ impl Client {
     fn refresh_if_stale(&self, completed: &Completed) {
         let before = self.inner.newest_version.fetch_max(completed.state_version, Relaxed);
         if completed.state_version > before {
-            let (inner, from) = (Arc::clone(&self.inner), completed.from.clone());
+            let inner = Arc::clone(&self.inner);
+            let from = completed.from.clone();
             tokio::spawn(async move {
                 if let Err(error) = inner.refresh(Some(from), Options::default()).await {
                     tracing::debug!(%error, "cannot refresh the cluster map");

@@ -115,7 +115,8 @@ impl Quorums {
     /// Adapts quorum requirements to a replica list. The cluster's R and W scale with its length; other
     /// values are only capped.
     pub fn demand_of(self, list: &[NodeId], demand: Demand) -> Demand {
-        let (cluster, own) = (self.cluster, self.of(list));
+        let cluster = self.cluster;
+        let own = self.of(list);
         let convert = |count: u8, default: fn(Quorum) -> u8| {
             if count == default(cluster) { default(own) } else { count.min(own.n()) }
         };
@@ -256,7 +257,8 @@ mod tests {
     fn rebuilding_owner_counts_only_for_writes() {
         let of = |down: &[u64]| {
             let presence = |node: NodeId| if down.contains(&node.0) { Presence::Down } else { Presence::Up };
-            let (ring, members) = ([partition(&[1, 2, 3])], nodes(&[1, 2, 3]));
+            let ring = [partition(&[1, 2, 3])];
+            let members = nodes(&[1, 2, 3]);
             partitions(&ring, &members, presence, |node, _| node == NodeId(3), DEMAND).remove(0)
         };
         let refilling = of(&[]);

@@ -141,7 +141,8 @@ impl Client {
         r: u8,
     ) -> Result<Vec<Key>, ClientError> {
         let options = ScanOptions { partition: Some(partition), r: Some(r), ..ScanOptions::default() };
-        let (mut stream, mut keys) = (self.scan(bucket, &options).await?, Vec::new());
+        let mut stream = self.scan(bucket, &options).await?;
+        let mut keys = Vec::new();
         while let Some(key) = stream.next().await {
             keys.push(key.map_err(|missing| missing.error)?);
         }
@@ -153,8 +154,10 @@ impl Client {
     async fn build_scan(&self, bucket: &Name, options: &ScanOptions) -> Result<Scan, ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
         map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
-        let (mut scan, count) = (Scan::new(bucket).after(options.after.clone()), map.partitions.count());
-        (scan.r, scan.prefix) = (options.r, options.prefix.to_vec());
+        let mut scan = Scan::new(bucket).after(options.after.clone());
+        let count = map.partitions.count();
+        scan.r = options.r;
+        scan.prefix = options.prefix.to_vec();
         match options.partition {
             None => Ok(scan),
             Some(partition) if partition.0 < count => Ok(scan.within(map.partitions, partition)),

@@ -41,7 +41,9 @@ impl Observer {
         mut down: BTreeSet<SocketAddr>,
         mut progress: impl FnMut(u32),
     ) -> LargestKeys {
-        let (mut found, mut pages, mut last_error) = (LargestKeys::default(), JoinSet::new(), None);
+        let mut found = LargestKeys::default();
+        let mut pages = JoinSet::new();
+        let mut last_error = None;
         // Each query comes with the position of the owner to ask.
         let mut queue: VecDeque<_> =
             map.partitions.iter().map(|partition| (LargestKeysQuery::new(partition, limit), 0)).collect();
@@ -64,7 +66,8 @@ impl Observer {
                 query.bucket = bucket;
                 query.bytes_min =
                     found.keys.get(usize::from(limit.saturating_sub(1))).map_or(0, |last| last.bytes);
-                let (observer, request) = (self.clone(), Query::LargestKeys(query.clone()));
+                let observer = self.clone();
+                let request = Query::LargestKeys(query.clone());
                 pages.spawn(async move { (query, owner, address, observer.query(address, &request).await) });
             }
             let Some(Ok((mut query, owner, address, report))) = pages.join_next().await else { return found };

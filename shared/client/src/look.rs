@@ -159,7 +159,9 @@ impl Observer {
             (address, self.channel.query::<ClusterView>(address, &Query::Cluster).await)
         };
         let mut requests: FuturesUnordered<_> = addresses.iter().copied().map(request).collect();
-        let (mut views, mut failures, mut silent) = (Vec::new(), Vec::new(), addresses.to_vec());
+        let mut views = Vec::new();
+        let mut failures = Vec::new();
+        let mut silent = addresses.to_vec();
         // Each request has its own timeout, so there is no deadline until the first view arrives.
         let mut until = deadline_after(Duration::MAX);
         while let Ok(Some((address, response))) = timeout_at(until, requests.next()).await {
@@ -283,7 +285,8 @@ impl Observer {
         addresses: &[SocketAddr],
         query: &Query,
     ) -> Result<T, ClientError> {
-        let (mut requests, mut failures) = (FuturesUnordered::new(), Vec::new());
+        let mut requests = FuturesUnordered::new();
+        let mut failures = Vec::new();
         let mut untried = addresses.iter();
         loop {
             if let Some(&address) = untried.next() {

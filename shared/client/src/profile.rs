@@ -365,7 +365,8 @@ impl Profiles {
     }
 
     fn none_current(&self) -> ProfileError {
-        let (path, names) = (self.path.clone(), self.names());
+        let path = self.path.clone();
+        let names = self.names();
         ProfileError::NoneCurrent { is_there: path.exists(), path, names }
     }
 
@@ -518,7 +519,8 @@ mod tests {
     #[test]
     fn saving_preserves_symlink() {
         let home = tempfile::tempdir().unwrap();
-        let (link, real) = (home.path().join("config.toml"), home.path().join("real.toml"));
+        let link = home.path().join("config.toml");
+        let real = home.path().join("real.toml");
         fs::write(&real, "").unwrap();
         std::os::unix::fs::symlink(&real, &link).unwrap();
         let mut profiles = Profiles::load(Some(&link)).unwrap();

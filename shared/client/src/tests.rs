@@ -207,7 +207,8 @@ async fn unresponsive_owner_is_skipped_then_tried_last() {
 async fn longest_failing_owner_is_tried_last() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Disconnect);
-    let (owners, minute) = (fixture.owners(&key("cart")), Duration::from_mins(1));
+    let owners = fixture.owners(&key("cart"));
+    let minute = Duration::from_mins(1);
     let settings = Settings { avoid_min: minute, avoid_max: minute, rounds_max: 1, ..test_settings() };
     let client =
         Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap();
@@ -385,7 +386,8 @@ async fn invalid_request_is_rejected_locally() {
 
 #[tokio::test]
 async fn a_certificate_of_another_authority_or_role_is_not_authorised() {
-    let (fixture, other) = (Fixture::of(3), Fixture::of(1));
+    let fixture = Fixture::of(3);
+    let other = Fixture::of(1);
     let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
     for credentials in [other.client_credentials(), operator] {
         let error = Client::connect_with(&fixture.seed(), &credentials, test_settings()).await.unwrap_err();

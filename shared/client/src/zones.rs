@@ -301,7 +301,9 @@ mod tests {
             let link = |to: u64| {
                 let mut link = PeerLink::new(NodeId(to), String::new());
                 let us = if from / 2 == to / 2 { 200 } else { 80_000 + 1_000 * (from + to) };
-                (link.base_rtt_us, link.rtt_us, link.sent_bytes_per_second) = (Some(us), Some(us + 500), 100);
+                link.base_rtt_us = Some(us);
+                link.rtt_us = Some(us + 500);
+                link.sent_bytes_per_second = 100;
                 link
             };
             (0..5).filter(|to| has_links && *to != from).map(link).collect()
@@ -321,7 +323,9 @@ mod tests {
         let mut members: Vec<_> =
             (0..).zip(&names).map(|(node, name)| Observation::new(NodeId(node), name, name)).collect();
         for (member, links) in members.iter_mut().zip(&links) {
-            (member.is_up, member.links, member.state) = (true, links, Some(&state));
+            member.is_up = true;
+            member.links = links;
+            member.state = Some(&state);
         }
         Topology::of(&members)
     }

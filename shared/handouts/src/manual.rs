@@ -270,7 +270,8 @@ pub fn examples_of(command: &Command) -> Vec<String> {
 pub fn continued(command: &str) -> String {
     /// Leaves room for a man page's margins, and the backslash.
     const WIDTH: usize = 66;
-    let (mut quote, mut lines) = (None, vec![String::new()]);
+    let mut quote = None;
+    let mut lines = vec![String::new()];
     let words = command.split_inclusive(|letter| {
         if quote.map_or("'\"".contains(letter), |open| open == letter) {
             quote = quote.xor(Some(letter));

@@ -4,12 +4,15 @@ use std::cmp::Ordering;
 
 /// Compares runs of digits numerically, so that `node-10` follows `node-9`.
 pub fn natural(one: &str, other: &str) -> Ordering {
-    let (mut one, mut other) = (one, other);
+    let mut one = one;
+    let mut other = other;
     loop {
-        let (a, b) = (one.chars().next(), other.chars().next());
+        let a = one.chars().next();
+        let b = other.chars().next();
         let (Some(a), Some(b)) = (a, b) else { return a.cmp(&b) };
         let ordering = if a.is_ascii_digit() && b.is_ascii_digit() {
-            let (left, right) = (digits(&mut one), digits(&mut other));
+            let left = digits(&mut one);
+            let right = digits(&mut other);
             // Without leading zeros, the longer number is larger.
             left.len().cmp(&right.len()).then_with(|| left.cmp(right))
         } else {

@@ -126,7 +126,8 @@ pub fn respond(tree: &Command, arguments: &[String], source: CandidateSource<'_>
 fn line_for(shell: Shell, candidate: &Candidate, request: &CompletionRequest) -> String {
     let Candidate { word, about } = candidate;
     // Newlines and tabs are delimiters in the response.
-    let (word, about) = (word.replace(['\n', '\t'], " "), about.replace(['\n', '\t'], " "));
+    let word = word.replace(['\n', '\t'], " ");
+    let about = about.replace(['\n', '\t'], " ");
     match shell {
         Shell::Bash => {
             let word = word.get(request.kept_bytes..).unwrap_or_default();
@@ -145,7 +146,10 @@ fn escaped(word: &str) -> String {
 
 /// Splits the line up to the cursor into words, approximating bash's rules.
 fn parse_bash_line(line: &str, breaks: &str, program: &str) -> CompletionRequest {
-    let (mut words, mut word, mut kept_bytes, mut quote) = (Vec::new(), None::<String>, 0, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut kept_bytes = 0;
+    let mut quote = None;
     let mut characters = line.chars();
     while let Some(character) = characters.next() {
         match (quote, character) {

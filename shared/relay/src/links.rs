@@ -51,7 +51,8 @@ impl Links {
         payload_bytes: usize,
         now: Instant,
     ) -> Option<Instant> {
-        let (Link { latency, bits_per_second, loss_ppm }, bytes) = (self.link, payload_bytes + HEADER_BYTES);
+        let Link { latency, bits_per_second, loss_ppm } = self.link;
+        let bytes = payload_bytes + HEADER_BYTES;
         if (bytes > MTU && self.link != latency.into()) || self.draw() % 1_000_000 < u64::from(loss_ppm) {
             return None;
         }
@@ -80,7 +81,9 @@ mod tests {
 
     /// Sends 10,000 packets that are 1,250 bytes on the wire. Returns the delay of each that arrives.
     fn delays(link: Link, every: Duration) -> Vec<Duration> {
-        let (mut links, mut zones, start) = (Links::new(link), Zones::default(), Instant::now());
+        let mut links = Links::new(link);
+        let mut zones = Zones::default();
+        let start = Instant::now();
         let ends = (zones.id("a"), zones.id("b"));
         let sent = (0..10_000).map(|number| start + every * number);
         sent.filter_map(|now| Some(links.cross(ends, 1_250 - HEADER_BYTES, now)? - now)).collect()
@@ -88,7 +91,8 @@ mod tests {
 
     #[test]
     fn a_link_carries_its_bandwidth_and_drops_what_its_queue_cannot_hold() {
-        let (ms, link) = (Duration::from_millis(1), Link { bits_per_second: 10_000_000, ..Link::default() });
+        let ms = Duration::from_millis(1);
+        let link = Link { bits_per_second: 10_000_000, ..Link::default() };
         assert_eq!(delays(link, ms), vec![ms; 10_000]);
         let overloaded = delays(Link { latency: 40 * ms, ..link }, ms / 2);
         assert!((5_090..5_110).contains(&overloaded.len()), "{}", overloaded.len());

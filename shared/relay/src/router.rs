@@ -63,7 +63,8 @@ impl Router {
         let mut zones = Zones::default();
         zones.place_clients(client_zone);
         SharedRouter(Arc::new_cyclic(|this| {
-            let (filter, proxies) = (Box::new(|_| false), HashMap::new());
+            let filter = Box::new(|_| false);
+            let proxies = HashMap::new();
             Mutex::new(Self {
                 zones,
                 links: Links::new(link),

@@ -91,7 +91,8 @@ fn a_client_gets_replies_and_stays_in_the_zone_where_it_started() {
         node.send("reply", node.receive().1);
         assert_eq!(client.receive(), ("reply".into(), node.address));
     };
-    let (early, late) = (Host::client(), Host::client());
+    let early = Host::client();
+    let late = Host::client();
     exchange(&early);
     relay.place_clients("b");
     exchange(&late);
@@ -102,7 +103,8 @@ fn a_client_gets_replies_and_stays_in_the_zone_where_it_started() {
 #[test]
 fn short_lived_clients_do_not_displace_an_active_one() {
     let relay = Relay::start(Duration::ZERO, "a").unwrap();
-    let (node, active) = (Host::node(&relay, "a"), Host::client());
+    let node = Host::node(&relay, "a");
+    let active = Host::client();
     let seen_as = |client: &Host| {
         client.send("", node.address);
         node.receive().1
@@ -117,7 +119,8 @@ fn short_lived_clients_do_not_displace_an_active_one() {
 #[test]
 fn a_node_can_move_to_another_port() {
     let relay = Relay::start(Duration::ZERO, "a").unwrap();
-    let (advertised, moved) = (Host::node(&relay, "a").address, Host::client());
+    let advertised = Host::node(&relay, "a").address;
+    let moved = Host::client();
     relay.attach(&Node { advertised, listen: moved.address, zone: "a".into() }).unwrap();
     Host::client().send("hello", advertised);
     assert_eq!(moved.receive().0, "hello");
@@ -126,7 +129,8 @@ fn a_node_can_move_to_another_port() {
 #[test]
 fn wildcard_addresses_and_loops_are_refused() {
     let relay = Relay::start(Duration::ZERO, "a").unwrap();
-    let (node, own) = (Host::node(&relay, "a").address, Host::client());
+    let node = Host::node(&relay, "a").address;
+    let own = Host::client();
     let wildcard = SocketAddr::from(([0; 4], own.address.port()));
     let own = own.address;
     for (advertised, listen) in [(wildcard, own), (own, wildcard), (own, own), (own, node)] {

@@ -125,7 +125,8 @@ pub fn balance(input: &Input<'_>) -> Option<Outcome> {
     let without =
         |other| input.measures.iter().copied().filter(|measure| *measure != other).collect::<Vec<_>>();
     // Data does not move for the sake of coordination, which also depends on where clients connect.
-    let (of_primaries, of_replicas) = (without(Measure::Stored), without(Measure::Coordinated));
+    let of_primaries = without(Measure::Stored);
+    let of_replicas = without(Measure::Coordinated);
     let improve = |model: &mut Model<'_>, kind, measures: &[Measure], effort| {
         Search { model, kind, measures, effort }.run();
     };

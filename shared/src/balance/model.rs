@@ -149,8 +149,11 @@ impl<'a> Model<'a> {
         if !list.contains(&node) {
             return [0.0; 3];
         }
-        let (load, pinned) = (self.input.load[partition], &self.pinned[partition]);
-        let (requests, responses, owners) = (load.requests as f64, load.responses as f64, list.len() as f64);
+        let load = self.input.load[partition];
+        let pinned = &self.pinned[partition];
+        let requests = load.requests as f64;
+        let responses = load.responses as f64;
+        let owners = list.len() as f64;
         let routed = self.routed[partition] as f64;
         let pinned_to = |node: usize| {
             let found = pinned.binary_search_by_key(&self.input.nodes[node].id, |(id, _)| *id);
@@ -167,7 +170,8 @@ impl<'a> Model<'a> {
         };
         // A hedged read always uses the coordinator's replica, if it has one, and only some of the others.
         let served = if requests < responses && responses < requests * owners {
-            let (own, each) = (coordinated + pinned_to(node).local as f64, responses / requests);
+            let own = coordinated + pinned_to(node).local as f64;
+            let each = responses / requests;
             let of_owners = routed + list.iter().map(|&owner| pinned_to(owner).local as f64).sum::<f64>();
             own + (of_owners - own) * (each - 1.0) / (owners - 1.0) + (requests - of_owners) * each / owners
         } else {
@@ -216,7 +220,8 @@ impl<'a> Model<'a> {
 
     /// Whether a replica fits on the target's disk, and keeps or improves the zone spread.
     pub(super) fn may_move(&self, Step { partition, from, to }: Step) -> bool {
-        let (list, zone) = (&self.lists[partition], |node: usize| self.nodes[node].zone);
+        let list = &self.lists[partition];
+        let zone = |node: usize| self.nodes[node].zone;
         let in_zone_of = |node| list.iter().filter(|&&owner| zone(owner) == zone(node)).count();
         let bytes_in = self.nodes[to].bytes_in + u128::from(self.input.load[partition].bytes);
         !list.contains(&to)
@@ -233,13 +238,15 @@ impl<'a> Model<'a> {
 
     /// How much a step lowers the penalty of the whole cluster, and that of its source.
     pub(super) fn gains(&self, step: Step, measures: &[Measure]) -> (f64, f64) {
-        let (before, mut buffer) = (&self.lists[step.partition], [0; Quorum::N_MAX as usize]);
+        let before = &self.lists[step.partition];
+        let mut buffer = [0; Quorum::N_MAX as usize];
         let after = &mut buffer[..before.len()];
         after.copy_from_slice(before);
         step.apply_to(after);
         let gain = |node: usize| -> f64 {
             let old = self.load_on(step.partition, before, node);
-            let (new, node) = (self.load_on(step.partition, after, node), &self.nodes[node]);
+            let new = self.load_on(step.partition, after, node);
+            let node = &self.nodes[node];
             let gain =
                 |&of: &Measure| node.penalty(of, 0.0) - node.penalty(of, new[of as usize] - old[of as usize]);
             measures.iter().map(gain).sum()

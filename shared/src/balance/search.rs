@@ -61,7 +61,8 @@ impl Search<'_, '_> {
 
     /// Returns whether it took any step.
     fn pass(&mut self) -> bool {
-        let (mut is_stuck, mut has_stepped) = (vec![[false; 3]; self.model.nodes.len()], false);
+        let mut is_stuck = vec![[false; 3]; self.model.nodes.len()];
+        let mut has_stepped = false;
         while self.effort > 0 {
             let nodes = &self.model.nodes;
             let peaks = (0..nodes.len()).flat_map(|node| self.measures.iter().map(move |&of| (node, of)));
@@ -79,7 +80,8 @@ impl Search<'_, '_> {
     }
 
     fn relieve(&mut self, node: usize, measure: Measure) -> bool {
-        let (state, average) = (&self.model.nodes[node], self.model.average[measure as usize]);
+        let state = &self.model.nodes[node];
+        let average = self.model.average[measure as usize];
         let gain_min = WORTHWHILE * (state.penalty(measure, 0.0) - state.penalty(measure, -average));
         let moves_max = self.model.input.moves_max.max(self.model.moves);
         let mut candidates = self.candidates(node, measure);
@@ -96,7 +98,8 @@ impl Search<'_, '_> {
 
     /// Takes a step, and passes the excess on until the steps gain enough together. Otherwise it undoes them.
     fn try_chain(&mut self, first: Candidate, measure: Measure, gain_min: f64, moves_max: u32) -> bool {
-        let (mut chain, mut next) = (Vec::new(), Some(first));
+        let mut chain = Vec::new();
+        let mut next = Some(first);
         while let Some(Candidate { step, gain, .. }) =
             next.filter(|_| chain.len() + 1 < self.kind.chain_max())
         {
@@ -131,7 +134,8 @@ impl Search<'_, '_> {
     }
 
     fn candidates(&mut self, from: usize, measure: Measure) -> Vec<Candidate> {
-        let (model, mut steps) = (&*self.model, Vec::new());
+        let model = &*self.model;
+        let mut steps = Vec::new();
         let ranking = model.ranking(measure);
         for partition in self.partitions(from, measure) {
             let step = |&to: &usize| Step { partition, from, to };

@@ -28,7 +28,8 @@ impl Cluster {
         let ring: Vec<_> =
             (0..partitions).map(|p| (p..p + 3).map(|at| NodeId(at % nodes)).collect()).collect();
         let load = vec![PartitionLoad { bytes: MIB, ..PartitionLoad::default() }; ring.len()];
-        let (nodes, pinned) = ((0..nodes).map(node).collect(), BTreeMap::new());
+        let nodes = (0..nodes).map(node).collect();
+        let pinned = BTreeMap::new();
         Self { nodes, ring, load, pinned, moves_max: u32::MAX, random: seed }
     }
 
@@ -74,7 +75,9 @@ impl Cluster {
 
     fn balance(&self) -> Outcome {
         let Self { nodes, ring, load, pinned, moves_max, .. } = self;
-        let (measures, moves_max, effort) = (&Measure::ALL, *moves_max, FULL_EFFORT);
+        let measures = &Measure::ALL;
+        let moves_max = *moves_max;
+        let effort = FULL_EFFORT;
         balance(&Input { nodes, current: ring, start: ring, load, pinned, measures, moves_max, effort })
             .unwrap()
     }
@@ -152,7 +155,8 @@ fn zones_disks_and_the_move_limit_hold() {
         let zones = [2, 3, 4, 6][usize::try_from(seed % 4).unwrap()];
         let mut cluster = Cluster::new(12, zones, 240, seed).with_hot_keys().with_large_values();
         cluster.moves_max = 1 + u32::try_from(seed).unwrap() * 2;
-        (cluster.nodes[6].spare_bytes, cluster.nodes[7].spare_bytes) = (0, 50 * MIB);
+        cluster.nodes[6].spare_bytes = 0;
+        cluster.nodes[7].spare_bytes = 50 * MIB;
         let outcome = cluster.balance();
         let moves = cluster.moves(&outcome);
         assert!((1..=cluster.moves_max as usize).contains(&moves.len()), "seed {seed}: {}", moves.len());

@@ -68,7 +68,8 @@ mod tests {
             let status = encode_for(protocol, &Look::Status).unwrap();
             assert_eq!(decode(protocol, &status), Ok(Received::Base(Look::Status)));
         }
-        let (query, old) = (Extension::new(Query::Background), Protocol::numbered(2));
+        let query = Extension::new(Query::Background);
+        let old = Protocol::numbered(2);
         let bytes = encode_for(Protocol::NEWEST, &query).unwrap();
         assert_eq!(decode(Protocol::NEWEST, &bytes), Ok(Received::Extension(Query::Background)));
         assert!(encode_for(old, &query).is_err());

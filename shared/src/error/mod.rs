@@ -303,7 +303,8 @@ mod tests {
     #[test]
     fn only_current_readers_get_the_cause_of_an_overload() {
         use crate::wire::protocol::{Protocol, decode_from, encode_for};
-        let (mut busy, plain) = (Failure::busy("n1", "a link is full"), Failure::Busy { node: "n1".into() });
+        let mut busy = Failure::busy("n1", "a link is full");
+        let plain = Failure::Busy { node: "n1".into() };
         let received = |number| -> Failure {
             let protocol = Protocol::numbered(number);
             decode_from(protocol, "an error", &encode_for(protocol, &busy).unwrap()).unwrap()

@@ -32,7 +32,8 @@ pub struct Scan {
 impl Scan {
     /// A scan of a whole bucket.
     pub fn new(bucket: BucketId) -> Self {
-        let (first, last) = (Token(0), Token(u128::MAX));
+        let first = Token(0);
+        let last = Token(u128::MAX);
         Self { bucket, first, last, seek: None, limit: KEYS_PAGE_MAX, r: None, prefix: Vec::new() }
     }
 

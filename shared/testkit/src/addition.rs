@@ -35,7 +35,8 @@ impl ExtraNode<'_> {
     fn file(&self, listen: SocketAddr) -> String {
         let seeds: Vec<String> = self.seeds.iter().map(|seed| format!("\"{seed}\"")).collect();
         let zone = self.zone.map(|zone| format!("zone = \"{zone}\"\n")).unwrap_or_default();
-        let (name, seeds) = (self.name, seeds.join(", "));
+        let name = self.name;
+        let seeds = seeds.join(", ");
         format!(
             "listen = \"{listen}\"\n{zone}seeds = [{seeds}]\ndata_dir = \"data\"\npid_file = \"pid\"\n\n\
              [tls]\nca = \"ca.pem\"\ncert = \"{name}.pem\"\nkey = \"{name}.key\"\n"

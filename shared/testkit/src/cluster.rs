@@ -398,7 +398,8 @@ mod tests {
 
     #[test]
     fn the_directory_follows_from_the_arguments() {
-        let (state, current) = (Path::new("/s"), Path::new("/h"));
+        let state = Path::new("/s");
+        let current = Path::new("/h");
         assert_eq!(directory(state, current, &["--nodes", "3"]), Path::new("/s/dynamo/dev"));
         assert_eq!(directory(state, current, &["--name", "a"]), Path::new("/s/dynamo/dev-a"));
         assert_eq!(directory(state, current, &["--dir=x", "--name", "a"]), Path::new("/h/x"));

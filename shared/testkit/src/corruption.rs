@@ -46,7 +46,8 @@ impl Corruption {
             Self::Empty => drop(File::create(file)?),
             Self::Truncated => File::options().write(true).open(file)?.set_len(at % length)?,
             Self::FlippedBit => {
-                let (file, mut byte) = (File::options().read(true).write(true).open(file)?, [0]);
+                let file = File::options().read(true).write(true).open(file)?;
+                let mut byte = [0];
                 file.read_exact_at(&mut byte, at % length)?;
                 file.write_all_at(&byte.map(|byte| byte ^ (1 << (at / length % 8))), at % length)?;
             }
@@ -63,7 +64,8 @@ impl Corruption {
 /// If a directory cannot be read.
 #[must_use]
 pub fn files(dir: &Path) -> Vec<PathBuf> {
-    let (mut files, mut dirs) = (Vec::new(), vec![dir.to_owned()]);
+    let mut files = Vec::new();
+    let mut dirs = vec![dir.to_owned()];
     while let Some(next) = dirs.pop() {
         for entry in fs::read_dir(next).expect("a folder that can be read") {
             let path = entry.expect("an entry of it").path();

@@ -23,7 +23,8 @@ pub struct Machine {
 impl Machine {
     /// Builds the library in `directory`, and returns the variables that put a program on this machine.
     pub fn environment(self, directory: &Path) -> io::Result<Vec<(&'static str, String)>> {
-        let (source, library) = (directory.join("machine.c"), directory.join("machine.so"));
+        let source = directory.join("machine.c");
+        let library = directory.join("machine.so");
         if !library.exists() {
             fs::write(&source, include_str!("machine.c"))?;
             let built =

@@ -39,7 +39,8 @@ pub fn is_bound(address: SocketAddr) -> bool {
 /// Yields numbers that no process has reserved under this name, and reserves each until this process ends.
 pub fn reserve(name: &str, numbers: Range<u16>) -> impl Iterator<Item = u16> {
     // Start at different places, so that a number is not reused as soon as its process ends.
-    let (count, start) = (numbers.len(), (std::process::id() as usize).wrapping_mul(97));
+    let count = numbers.len();
+    let start = (std::process::id() as usize).wrapping_mul(97);
     numbers.cycle().skip(start % count).take(count).filter(move |number| {
         #[cfg(target_os = "linux")]
         let name = net::SocketAddr::from_abstract_name(format!("{name}-{number}"));

@@ -93,7 +93,8 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
         assert!(are_closed, "{described} timed out, and its children are still running");
     }
     let collect = |reader: thread::JoinHandle<Vec<u8>>| reader.join().unwrap_or_default();
-    let (stdout, stderr) = (collect(stdout), String::from_utf8_lossy(&collect(stderr)).into_owned());
+    let stdout = collect(stdout);
+    let stderr = String::from_utf8_lossy(&collect(stderr)).into_owned();
     let _ = writer.join();
     let Some(status) = status else {
         panic!(

@@ -54,7 +54,8 @@ impl Path {
         self.is_far_without_queue = min_rtt >= Duration::from_micros(FAR_RTT_US) && rtt < min_rtt * 3 / 2;
         self.acknowledged_bytes += bytes;
         if self.acknowledged_bytes > LOSS_WINDOW_BYTES {
-            (self.acknowledged_bytes, self.lost_bytes) = (self.acknowledged_bytes / 2, self.lost_bytes / 2);
+            self.acknowledged_bytes /= 2;
+            self.lost_bytes /= 2;
         }
     }
 

@@ -143,7 +143,8 @@ impl From<Member> for NodeFacts {
         let told = member.observed.map(|observed| {
             let Observed { report, program, state_version, repair, transfers, recent, .. } = *observed;
             let peers = report.peers.iter().map(PeerStatus::from).collect();
-            let (damaged_records, vitals) = (report.counters.damaged_records, report.vitals.map(|all| *all));
+            let damaged_records = report.counters.damaged_records;
+            let vitals = report.vitals.map(|all| *all);
             Box::new(convert!(report => SelfReport { uptime_ms, partitions_owned, partitions_compared, lacking,
                 reaping, store, drain; program, state_version, repair, transfers, recent, peers, damaged_records,
                 vitals }))
@@ -161,8 +162,11 @@ impl From<NodeFacts> for Member {
             report.partitions_compared = told.partitions_compared;
             report.counters.damaged_records = told.damaged_records;
             report.vitals = told.vitals.map(Box::new);
-            (report.uptime_ms, report.drain) = (told.uptime_ms, told.drain);
-            (report.lacking, report.reaping, report.store) = (told.lacking, told.reaping, told.store);
+            report.uptime_ms = told.uptime_ms;
+            report.drain = told.drain;
+            report.lacking = told.lacking;
+            report.reaping = told.reaping;
+            report.store = told.store;
             Box::new(convert!(told => Observed { program, state_version, repair, transfers, recent; report,
                 ..Observed::default() }))
         });
@@ -173,7 +177,8 @@ impl From<NodeFacts> for Member {
 impl Facts {
     /// `criteria` supplies the thresholds that release 0.2 did not have.
     pub(crate) fn to_snapshot(&self, criteria: &Criteria) -> ClusterSnapshot {
-        let (facts, criteria) = (self.clone(), self.thresholds.completed_by(criteria));
+        let facts = self.clone();
+        let criteria = self.thresholds.completed_by(criteria);
         convert_cluster!(facts => ClusterSnapshot { criteria, usage: Vec::new(), cluster_objective_ms: None,
             replication: None, local_validity: std::collections::BTreeMap::new() })
     }

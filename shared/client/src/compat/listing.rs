@@ -67,7 +67,10 @@ impl Client {
         let owners = self.skip_timed_out(route::owners(&map, partition), partition)?.into_iter();
         let mut tasks: JoinSet<_> =
             owners.map(|owner| self.clone().page_of(owner, scan.clone(), partition, deadline)).collect();
-        let (mut union, mut until, mut reached, mut uncompared) = (BTreeMap::new(), scan.last, 0, 0);
+        let mut union = BTreeMap::new();
+        let mut until = scan.last;
+        let mut reached = 0;
+        let mut uncompared = 0;
         while reached < needed {
             match tasks.join_next().await {
                 Some(Ok(Ok((keys, end)))) => {
@@ -97,7 +100,8 @@ impl Client {
         partition: PartitionId,
         deadline: Instant,
     ) -> Result<Covered, ClientError> {
-        let (bucket, mut after) = (scan.bucket, scan.seek);
+        let bucket = scan.bucket;
+        let mut after = scan.seek;
         loop {
             let verb = Verb::Keys(Keys { bucket, partition, after, limit: KEYS_PAGE_MAX });
             let page = match self.ask_any(vec![owner.clone()], verb, deadline).await? {

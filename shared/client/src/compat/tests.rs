@@ -21,14 +21,16 @@ async fn current_and_superseded_requests_work_with_every_protocol() {
         let fixture = Fixture::with_protocol(protocol, 1);
         *fixture.shared.look.lock().unwrap() = Box::new(|_, query| {
             let mut report = Box::new(report_mut(&mut healthy(), 1).report.clone());
-            (report.wall_ms, report.peers[0].rtt_us, report.peers[0].hints) = (NOON_MS, Some(80), 5);
+            report.wall_ms = NOON_MS;
+            report.peers[0].rtt_us = Some(80);
+            report.peers[0].hints = 5;
             Some(Ok(if query == Query::Node { Report::Node(report) } else { Report::Status(report) }))
         });
         *fixture.shared.admin.lock().unwrap() = Box::new(|_, command| {
             (command == Command::Pause { pause: true }).then_some(Ok(Done::Set { version: 2 }))
         });
-        let (seeds, root) =
-            (fixture.addresses(), fixture.credentials(&Subject::Admin("root".parse().unwrap())));
+        let seeds = fixture.addresses();
+        let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
         let observer = Observer::connect_with(&seeds, &root, &test_settings()).await.unwrap();
         let address = observer.addresses()[0];
 
@@ -54,14 +56,17 @@ fn facts_give_the_findings_of_their_snapshot() {
     kill_node(&mut snapshot, 3);
     snapshot.criteria.conflicts_least = 20;
     let report = report_mut(&mut snapshot, 1);
-    (report.counters.damaged_records, report.store.conflicts, report.partitions_compared) = (2, 20, 1);
+    report.counters.damaged_records = 2;
+    report.store.conflicts = 20;
+    report.partitions_compared = 1;
     report.drain = Some(DrainStatus { since_ms: 0, coordinating: 0, hints: 0 });
     report.reaping.held_up = [2, 3]
         .map(|node| HeldUp { node: Some(NodeId(node)), reason: format!("node-{node} is unreachable") })
         .into();
     report.peers[0].purge_blocker = Some(PurgeBlocker::Unreachable);
 
-    let (current, released) = (snapshot.diagnose(), findings(&snapshot.into()));
+    let current = snapshot.diagnose();
+    let released = findings(&snapshot.into());
     assert_eq!((current.len(), released.len()), (7, 7), "{released:#?}");
     for (new, old) in current.iter().zip(&released) {
         assert_eq!(
@@ -94,7 +99,8 @@ fn evidence_adds_reports_to_facts_whatever_the_clock_of_the_node() {
     let mut facts = Facts::from(healthy());
     let address = *facts.nodes[0].background.address.insert(([127, 0, 0, 1], 1).into());
     for (days_ago, expected) in [(6, None), (9, Some(Check::StaleBackup))] {
-        let (mut report, mut backup) = (NodeReport::default(), BackupRecord::default());
+        let mut report = NodeReport::default();
+        let mut backup = BackupRecord::default();
         report.wall_ms = NOON_MS - 30 * DAY_MS;
         backup.at_ms = report.wall_ms - days_ago * DAY_MS;
         report.backups.push(backup);

@@ -116,7 +116,8 @@ mod tests {
             [1, 2, 3, 4, 5].map(|n| BackgroundStatus::new(NodeId(n), format!("n{n}").parse().unwrap()));
         for (node, left_ms) in nodes.iter_mut().zip([4_000, 90_000]) {
             let mut job = Job::new(JobKind::Rebuild, 10);
-            (job.records_per_second, job.remaining_ms) = (Some(500), Some(left_ms));
+            job.records_per_second = Some(500);
+            job.remaining_ms = Some(left_ms);
             job.senders = vec![NodeId(3), NodeId(4)];
             node.jobs.push(job);
         }

@@ -118,7 +118,9 @@ mod tests {
         report_mut(&mut snapshot, 2).store.refuses_writes = Some("the disk is full".into());
         report_mut(&mut snapshot, 2).store.disk_free_bytes = 1;
         kill_node(&mut snapshot, 4);
-        let (node, file, until_ms) = (Some(name(4)), "".into(), Some(NOON_MS - 1));
+        let node = Some(name(4));
+        let file = "".into();
+        let until_ms = Some(NOON_MS - 1);
         snapshot.certificates.push(CertificateFacts {
             whose: "node-4".into(),
             node,

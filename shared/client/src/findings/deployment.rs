@@ -47,7 +47,8 @@ impl Deployment {
 
     /// The arguments of the `dynamo-ctl` command that brings the bundles up to date.
     pub fn prepare(&self, viewpoint: &Viewpoint) -> String {
-        let (file, default) = (quoted(&self.file.to_string_lossy()), self.file.with_file_name("authority"));
+        let file = quoted(&self.file.to_string_lossy());
+        let default = self.file.with_file_name("authority");
         if viewpoint.authority_dir.as_ref().map_or_else(|| default.exists(), |dir| *dir == default) {
             format!("cluster prepare {file}")
         } else {

@@ -28,7 +28,9 @@ pub(crate) fn abbreviate<T: ToString>(all: &[T]) -> String {
 /// Formats a duration in its two largest units.
 pub(super) fn time(ms: u64) -> String {
     let seconds = ms / 1000;
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    let days = seconds / 86_400;
+    let hours = seconds / 3600 % 24;
+    let minutes = seconds / 60 % 60;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds}s"),
         (0, 0, _) => format!("{minutes}m{}s", seconds % 60),

@@ -122,7 +122,9 @@ fn copies(snapshot: &ClusterSnapshot, node: &Member, made: &Path) -> Vec<Step> {
 
 /// The command that issues a certificate with a member's identity.
 pub(super) fn reissue(snapshot: &ClusterSnapshot, member: &Member, dir: &str) -> String {
-    let (name, id, out) = (&member.name, member.node, output_dir(snapshot, member));
+    let name = &member.name;
+    let id = member.node;
+    let out = output_dir(snapshot, member);
     format!("cert issue --dir {dir} --role node --name {name} --node-id {id} --out {out}")
 }
 

@@ -22,14 +22,17 @@ pub(crate) fn name(number: u64) -> Name {
 
 fn peer(number: u64) -> PeerLink {
     let mut link = PeerLink::new(NodeId(number), name(number).to_string());
-    (link.since_ms, link.state_version) = (60_000, Some(7));
+    link.since_ms = 60_000;
+    link.state_version = Some(7);
     link
 }
 
 fn node(number: u64) -> Member {
     let mut report =
         Observed { program: Some(Program::this()), state_version: Some(7), ..Observed::default() };
-    (report.uptime_ms, report.partitions_owned, report.partitions_compared) = (3_600_000, 6, 6);
+    report.uptime_ms = 3_600_000;
+    report.partitions_owned = 6;
+    report.partitions_compared = 6;
     report.peers = (1..=4).filter(|other| *other != number).map(peer).collect();
     report.store = StoreStatus {
         records: 1000,

@@ -108,7 +108,8 @@ fn largest(value: u64, units: &[(&str, u64)]) -> String {
 
 /// Formats `value / parts` as a decimal without trailing zeros.
 fn decimal(value: u64, parts: u64) -> String {
-    let (integer, fraction) = (value / parts, value % parts);
+    let integer = value / parts;
+    let fraction = value % parts;
     if fraction == 0 {
         return integer.to_string();
     }

@@ -75,7 +75,8 @@ impl Sites {
             return all;
         }
         let serve = |site| {
-            let (ring, members) = (self.ring_in(Some(site), ring), self.nodes_in(Some(site), members));
+            let ring = self.ring_in(Some(site), ring);
+            let members = self.nodes_in(Some(site), members);
             let mut lists =
                 ring.iter().flat_map(|partition| partition.next.iter().chain([&partition.owners]));
             (!lists.any(Vec::is_empty) && members.iter().any(|&node| presence(node) != Presence::Down))

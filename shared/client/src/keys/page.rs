@@ -31,7 +31,8 @@ impl Client {
         timeout: Option<Duration>,
         request: impl Fn(Instant) -> F,
     ) -> Result<T, ClientError> {
-        let (dispatcher, deadline) = (self.dispatcher(), self.deadline(timeout));
+        let dispatcher = self.dispatcher();
+        let deadline = self.deadline(timeout);
         let retries_end = deadline - (deadline - Instant::now()) / 2;
         let mut attempt = 1;
         loop {
@@ -97,7 +98,8 @@ impl Client {
         mut nodes: Vec<Candidate>,
         partition: PartitionId,
     ) -> Result<Vec<Candidate>, ClientError> {
-        let (dispatcher, now) = (self.dispatcher(), Instant::now());
+        let dispatcher = self.dispatcher();
+        let now = Instant::now();
         if dispatcher.scans.outage.holds() {
             nodes.retain(|node| !dispatcher.detector.has_scan_timeout(node.address, now));
         }

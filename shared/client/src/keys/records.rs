@@ -55,7 +55,8 @@ impl RecordCursor {
         if let Some(first) = self.next.filter(|_| self.fetched.is_empty()) {
             self.scan.first = first;
             let page = self.fetch().await?;
-            (self.fetched, self.next) = (page.records.into(), page.next);
+            self.fetched = page.records.into();
+            self.next = page.next;
         }
         let mut unread = self.fetched.iter().enumerate().filter(|(_, record)| record.got.is_none());
         let end = unread.nth(self.requests_max()).map_or(self.fetched.len(), |(index, _)| index);
@@ -134,9 +135,12 @@ impl RecordCursor {
 
     async fn list(&self, bucket: BucketId, last: Token) -> Result<Vec<ScannedRecord>, ClientError> {
         let mut scan = Scan::new(bucket);
-        (scan.first, scan.last, scan.r) = (self.scan.first, last, self.r_of(bucket));
+        scan.first = self.scan.first;
+        scan.last = last;
+        scan.r = self.r_of(bucket);
         scan.prefix.clone_from(&self.scan.prefix);
-        let (mut next, mut records) = (Some(scan), Vec::new());
+        let mut next = Some(scan);
+        let mut records = Vec::new();
         while let Some(scan) = next {
             let page = self.client.scan_page(&scan, self.options.timeout).await?;
             next = scan.following(&page);
@@ -179,7 +183,8 @@ impl Client {
         mut scan: RecordScan,
         timeout: Option<Duration>,
     ) -> Result<DigestPage, ClientError> {
-        let (mut all, deadline) = (DigestPage::new(Vec::new(), None), self.deadline(timeout));
+        let mut all = DigestPage::new(Vec::new(), None);
+        let deadline = self.deadline(timeout);
         while !self.dispatcher().scans.legacy.holds() {
             let page = match self
                 .ask_any(self.coordinators(scan.first)?, Verb::Digests(scan.clone()), deadline)

@@ -64,7 +64,8 @@ mod tests {
     fn reports_and_samples_get_the_same_correction() {
         for (behind_ms, expected_ms) in [(2_000, 0), (3_000, 3_000), (900_500, 900_500)] {
             let mut report = NodeReport::default();
-            (report.wall_ms, report.backups) = (NOW_MS - behind_ms, vec![BackupRecord::default()]);
+            report.wall_ms = NOW_MS - behind_ms;
+            report.backups = vec![BackupRecord::default()];
             assert_eq!(corrected(NOW_MS, &report).backups[0].at_ms, expected_ms);
             assert_eq!(sample_correction_ms(0, NOW_MS, &ended(behind_ms)), expected_ms.cast_signed());
         }

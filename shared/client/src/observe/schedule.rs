@@ -176,7 +176,8 @@ impl Schedule {
 
     /// Queues the requests for details that are due.
     pub(super) fn plan_details(&mut self, now_ms: u64, collector: &Collector, focus: Focus) {
-        let (mut up, count) = (collector.up(now_ms), collector.addresses().len().max(1) as u64);
+        let mut up = collector.up(now_ms);
+        let count = collector.addresses().len().max(1) as u64;
         let interval_ms = (count * 250).clamp(2_000, 30_000) - JITTER_MS;
         for &address in &up {
             if collector.source(address).has_conflicts() {
@@ -194,11 +195,13 @@ impl Schedule {
             {
                 continue;
             }
-            let (node, mut slow) = (self.nodes.entry(address).or_default(), SlowLogQuery::default());
+            let node = self.nodes.entry(address).or_default();
+            let mut slow = SlowLogQuery::default();
             if refetches {
                 node.slow_cursor = 0;
             }
-            (slow.after, node.is_slow_log_complete) = (node.slow_cursor, focus.slow_log);
+            slow.after = node.slow_cursor;
+            node.is_slow_log_complete = focus.slow_log;
             slow.limit = u32::try_from(SLOW_PER_ROUND.div_ceil(count)).ok().filter(|_| !focus.slow_log);
             let queries = [&[Query::SlowLog(slow), Query::Conditional], MEMBER_DETAILS].concat();
             self.request(address, Topic::MemberDetails, &queries);
@@ -235,7 +238,8 @@ impl Schedule {
         if topic == Topic::MemberDetails {
             node.has_details = !reports.is_empty();
         }
-        let (mut next, mut has_more) = (None, false);
+        let mut next = None;
+        let mut has_more = false;
         for report in reports {
             match report {
                 Report::Telemetry(page) => {

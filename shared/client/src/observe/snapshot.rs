@@ -43,7 +43,8 @@ impl Collector {
         criteria: &Criteria,
         viewpoint: &Viewpoint,
     ) -> Option<ClusterSnapshot> {
-        let (map, view) = (self.map.as_ref()?, self.cluster.as_ref()?);
+        let map = self.map.as_ref()?;
+        let view = self.cluster.as_ref()?;
         let with_status = |status| view.nodes.iter().filter(move |node| node.status == status);
         let mut members: Vec<&NodeView> =
             view.nodes.iter().filter(|node| !matches!(node.status, Status::Waiting | Status::Left)).collect();
@@ -203,7 +204,8 @@ impl Collector {
         viewpoint: &Viewpoint,
         node: &Member,
     ) -> Option<CertificateFacts> {
-        let (machine, issued) = (node.background.machine.as_ref(), viewpoint.issued.get(&node.node));
+        let machine = node.background.machine.as_ref();
+        let issued = viewpoint.issued.get(&node.node);
         let shown = node.background.address.and_then(|address| self.source(address).certificate.as_ref());
         let known =
             machine.map(|machine| &machine.certificate).or(shown).or(issued.map(|(_, issued)| issued))?;

@@ -140,11 +140,14 @@ impl Source {
                     self.machine = Some(vitals.machine.clone());
                 }
                 self.status = Some((at_ms, clock::corrected(at_ms, status)));
-                (self.is_waiting, self.background, self.clock_offset) = (false, None, None);
+                self.is_waiting = false;
+                self.background = None;
+                self.clock_offset = None;
             }
             Report::Whoami(whoami) => {
                 self.answered(at_ms, whoami.node);
-                (self.is_waiting, self.background) = (whoami.state_version.is_none(), None);
+                self.is_waiting = whoami.state_version.is_none();
+                self.background = None;
             }
             Report::Node(measured) => self.measurements = Some((at_ms, clock::corrected(at_ms, measured))),
             Report::Background(background) => self.background = Some(background.clone()),
@@ -171,7 +174,8 @@ impl Source {
             self.resumed_ms = at_ms;
             self.seconds.clear();
         }
-        (self.responder, self.answered_ms) = (Some(node), Some(at_ms));
+        self.responder = Some(node);
+        self.answered_ms = Some(at_ms);
     }
 
     fn record_seconds(&mut self, at_ms: u64, page: &Page) {
@@ -212,8 +216,8 @@ impl Source {
         }
         let status = self.status.as_ref().filter(|(at_ms, _)| *at_ms >= self.resumed_ms);
         if let Some((_, status)) = status {
-            (report.program, report.state_version) =
-                (Some(status.whoami.release()), status.whoami.state_version);
+            report.program = Some(status.whoami.release());
+            report.state_version = status.whoami.state_version;
             report.report = status.clone();
         }
         let state = newest.and_then(|sample| sample.state.as_ref());
@@ -258,7 +262,7 @@ fn apply_state(report: &mut Observed, state: &StateSample, others: impl Iterator
     };
     report.report.peers = others.map(peer).collect();
     report.state_version = Some(state.state_version);
-    (report.partitions_owned, report.partitions_compared) =
-        (state.partitions_owned, state.partitions_compared);
+    report.partitions_owned = state.partitions_owned;
+    report.partitions_compared = state.partitions_compared;
     report.store = state.store.clone();
 }

@@ -43,18 +43,21 @@ impl Collector {
         members: &[NodeView],
         within: Duration,
     ) -> Result<Answers<NodeReport>, ClientError> {
-        let (began_ms, targets) = (now_ms(), census::each(members, within));
+        let began_ms = now_ms();
+        let targets = census::each(members, within);
         let (map, ring, mut statuses) = tokio::join!(
             observer.map_of_any(order),
             observer.ring_of_any(order),
             observer.report_of_each(&targets)
         );
-        (self.map, self.ring) = (Some(Box::new(map?)), ring.ok().map(Box::new));
+        self.map = Some(Box::new(map?));
+        self.ring = ring.ok().map(Box::new);
         let left = Duration::from_millis((began_ms + NOTICED_MS).saturating_sub(now_ms()));
         retry(observer, members, left.min(within), &mut statuses).await;
 
         // The statuses are fetched again, so that they are newer than the other nodes' timeouts.
-        let (mut state, mut details) = (Vec::new(), Vec::new());
+        let mut state = Vec::new();
+        let mut details = Vec::new();
         for (address, status) in statuses.iter().filter(|(_, status)| !is_unresponsive(status)) {
             let seconds = telemetry(Resolution::Second, Start::Newest(PRESENT_SECONDS));
             state.extend([Query::Status, Query::Repair, SERVICE, seconds].map(|query| (*address, query)));
@@ -104,7 +107,8 @@ impl Collector {
 /// Sends requests in parallel, and returns them in the order of their responses.
 async fn send_all(observer: &Observer, requests: Vec<(SocketAddr, Query)>) -> Vec<Exchange> {
     let send = |(address, query)| async move {
-        let (sent_ms, result) = (now_ms(), observer.query(address, &query).await);
+        let sent_ms = now_ms();
+        let result = observer.query(address, &query).await;
         Exchange { address, query, sent_ms, result, at_ms: now_ms() }
     };
     let mut exchanges = join_all(requests.into_iter().map(send)).await;

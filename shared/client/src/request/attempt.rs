@@ -51,7 +51,8 @@ impl InFlight {
         timeouts: AttemptTimeouts,
         (since, deadline): (Instant, Instant),
     ) -> Self {
-        let (sent, address) = (Arc::<OnceLock<Sent>>::default(), candidate.address);
+        let sent = Arc::<OnceLock<Sent>>::default();
+        let address = candidate.address;
         let response: Pin<Box<dyn Future<Output = AttemptResult> + Send + Sync>> = match pool
             .standing(address, Plane::Client)
         {

@@ -206,7 +206,8 @@ impl Dispatcher {
 
     /// Sorts recently failed nodes and outliers last, and probes them.
     pub(crate) fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
-        let (now, detector) = (Instant::now(), &self.detector);
+        let now = Instant::now();
+        let detector = &self.detector;
         // A probe chooses the node for an update.
         let is_update = matches!(verb, Verb::Update(_)) || *verb == PROBE;
         let avoids_suspects = is_update || matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_));
@@ -313,7 +314,8 @@ impl<'a> CallState<'a> {
     /// round once every attempt is overdue. Overdue attempts stay open.
     fn start_next_attempt(&mut self) {
         let now = Instant::now();
-        let (latest, between_rounds) = (self.latest, self.untried.is_empty());
+        let latest = self.latest;
+        let between_rounds = self.untried.is_empty();
         let awaited = self
             .open_attempts
             .iter_mut()
@@ -326,7 +328,8 @@ impl<'a> CallState<'a> {
         self.report_overdue(now);
         // After a suspend, a duplicate of a write could arrive when its key has been deleted and purged (rule P3).
         if !self.has_candidate() || now_ms() > self.wall_deadline_ms {
-            (self.next_at, self.deadline) = (now, now);
+            self.next_at = now;
+            self.deadline = now;
             return;
         }
         let Some(candidate) = self.untried.pop_front() else { return self.next_round(now) };
@@ -336,7 +339,8 @@ impl<'a> CallState<'a> {
     fn start_attempt(&mut self, candidate: Candidate, now: Instant) {
         let timeouts = self.dispatcher.timeouts(self.deadline.saturating_duration_since(now));
         self.next_at = now + timeouts.connect.min(timeouts.idle);
-        let (pool, request) = (&self.dispatcher.pool, self.request_for(candidate.address));
+        let pool = &self.dispatcher.pool;
+        let request = self.request_for(candidate.address);
         self.latest = Some(candidate.address);
         self.open_attempts.push(InFlight::start(pool, candidate, request, timeouts, (now, self.deadline)));
     }
@@ -346,7 +350,8 @@ impl<'a> CallState<'a> {
         let Call { id, sent_ms, ref verb, options, writes_at, .. } = *self.call;
         let sent_once = writes_at.map(|token| self.dispatcher.with_sent_once(node, |puts| puts.take(token)));
         let mut request = Request::new(id, sent_ms, 0, verb.clone());
-        (request.sent_once, request.options) = (sent_once.unwrap_or_default(), options);
+        request.sent_once = sent_once.unwrap_or_default();
+        request.options = options;
         request.options.has_failed_over =
             matches!(verb, Verb::Put(_) | Verb::Batch(_)) && self.has_silent_node();
         request
@@ -380,7 +385,8 @@ impl<'a> CallState<'a> {
     /// Handles an overload response. One overloaded node is only avoided; a second means that this client
     /// must slow down.
     fn back_off(&mut self, candidate: &Candidate, pause: Duration) {
-        let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
+        let now = Instant::now();
+        let pause = pause.min(OVERLOAD_PAUSE_MAX);
         let detector = &self.dispatcher.detector;
         detector.deprioritise(candidate.address, now + pause);
         // Waiting for the retry delay is faster than timing out on a suspected node or an outlier.
@@ -421,7 +427,8 @@ impl<'a> CallState<'a> {
         in_flight: InFlight,
         result: AttemptResult,
     ) -> Option<Result<Completed, ClientError>> {
-        let (sent, sent_at) = (in_flight.is_sent(), in_flight.sent_at().unwrap_or(in_flight.since));
+        let sent = in_flight.is_sent();
+        let sent_at = in_flight.sent_at().unwrap_or(in_flight.since);
         let candidate = in_flight.candidate;
         self.reached |= sent;
         if let Ok(response) = &result {

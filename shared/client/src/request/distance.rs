@@ -142,8 +142,10 @@ impl Distances {
         for (zone, members) in zones {
             let first = round * PROBES_PER_ZONE % members.len();
             let targets = members.into_iter().cycle().skip(first).take(PROBES_PER_ZONE).collect();
-            let (this, endpoint, zone, echoed) =
-                (Arc::clone(self), endpoint.clone(), zone.clone(), echoed.clone());
+            let this = Arc::clone(self);
+            let endpoint = endpoint.clone();
+            let zone = zone.clone();
+            let echoed = echoed.clone();
             tokio::spawn(async move {
                 if let Some(rtt) = first_echo(&endpoint, targets).await {
                     this.add(zone, rtt);
@@ -178,7 +180,8 @@ impl State {
             return None;
         }
         self.measured.retain(|zone, _| map.members.values().any(|member| member.zone == *zone));
-        (self.measured_at, self.rounds) = (Some(now), self.rounds + 1);
+        self.measured_at = Some(now);
+        self.rounds = self.rounds + 1;
         Some(self.rounds)
     }
 
@@ -231,7 +234,8 @@ mod tests {
     }
 
     fn order(distances: &Distances) -> Vec<u16> {
-        let (map, zones) = (&map(), Some(Arc::clone(&distances.lock().ranks)));
+        let map = &map();
+        let zones = Some(Arc::clone(&distances.lock().ranks));
         let mut members = route::members(map);
         Ranks { map, zones }.sort(&mut members);
         members.iter().map(|member| member.address.port()).collect()
@@ -253,7 +257,8 @@ mod tests {
 
     #[test]
     fn a_reported_distance_is_between_sites_only_if_a_zone_is_far() {
-        let (distances, ms) = (Distances::default(), Duration::from_millis);
+        let distances = Distances::default();
+        let ms = Duration::from_millis;
         distances.reported(200);
         (1..=2).for_each(|number| distances.add(zone(number), ms(number)));
         assert_eq!(distances.between_sites(), ms(0));
@@ -263,7 +268,9 @@ mod tests {
 
     #[test]
     fn zones_are_measured_again_and_sooner_if_one_has_not_answered() {
-        let (distances, map, now) = (Distances::default(), map(), Instant::now());
+        let distances = Distances::default();
+        let map = map();
+        let now = Instant::now();
         let is_due = |after| distances.lock().begin_round(&map, now + after).is_some();
         assert!(is_due(Duration::ZERO) && !is_due(RETRY_EVERY / 2) && is_due(RETRY_EVERY));
         (1..=4).for_each(|number| distances.add(zone(number), NEAR));

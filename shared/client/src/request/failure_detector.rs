@@ -130,10 +130,10 @@ impl FailureDetector {
     /// Clears the suspicion but keeps the failure count, because a node with a hung disk still responds to
     /// probes.
     pub(crate) fn answered_probe(&self, address: SocketAddr) {
-        self.lock()
-            .failing
-            .entry(address)
-            .and_modify(|failing| (failing.suspicion, failing.has_scan_timeout) = (None, false));
+        self.lock().failing.entry(address).and_modify(|failing| {
+            failing.suspicion = None;
+            failing.has_scan_timeout = false;
+        });
     }
 
     /// Records that a node missed a limit that the others met easily.
@@ -214,7 +214,9 @@ mod tests {
 
     #[test]
     fn a_node_that_keeps_pausing_stays_an_outlier_and_returns_once() {
-        let (detector, settings, start) = (FailureDetector::default(), Settings::default(), Instant::now());
+        let detector = FailureDetector::default();
+        let settings = Settings::default();
+        let start = Instant::now();
         detector.was_late(node(1), LIMIT, start, &settings);
         let mut states = Vec::new();
         for ms in (0..90_000).step_by(10) {
@@ -233,7 +235,9 @@ mod tests {
 
     #[test]
     fn one_stall_of_the_others_does_not_displace_a_lasting_outlier() {
-        let (detector, settings, start) = (FailureDetector::default(), Settings::default(), Instant::now());
+        let detector = FailureDetector::default();
+        let settings = Settings::default();
+        let start = Instant::now();
         (0..3).for_each(|turn| detector.was_late(node(2), LIMIT, start + LIMIT * turn, &settings));
         let now = start + Duration::from_secs(1);
         for port in [1, 3].repeat(50) {
@@ -244,7 +248,8 @@ mod tests {
 
     #[test]
     fn avoidance_backs_off_and_resets_on_response() {
-        let (detector, settings) = (FailureDetector::default(), Settings::default());
+        let detector = FailureDetector::default();
+        let settings = Settings::default();
         let address = SocketAddr::from(([127, 0, 0, 1], 1));
         let start = Instant::now();
         assert!(!detector.avoids(address, start));

@@ -153,7 +153,8 @@ mod tests {
 
     #[test]
     fn slow_owner_is_tried_last_and_hedges_are_limited() {
-        let (latencies, now) = (Latencies::default(), Instant::now());
+        let latencies = Latencies::default();
+        let now = Instant::now();
         let owners = [1, 2, 3].map(|port| Candidate::unnamed(([127, 0, 0, 1], port).into()));
         for (owner, ms) in owners.iter().zip([80, 4, 2]) {
             (0..100).for_each(|_| _ = latencies.add(owner.address, Duration::from_millis(ms), LATE, now));
@@ -170,7 +171,9 @@ mod tests {
 
     /// Sends requests to three nodes in turn, with these latencies in each round. Returns the outliers.
     fn outliers(rounds: &[[u64; 3]]) -> Vec<u16> {
-        let (latencies, mut now, mut found) = (Latencies::default(), Instant::now(), Vec::new());
+        let latencies = Latencies::default();
+        let mut now = Instant::now();
+        let mut found = Vec::new();
         for (port, ms) in rounds.iter().flat_map(|round| (1..).zip(round)) {
             let took = Duration::from_millis(*ms);
             now += took;
@@ -181,7 +184,8 @@ mod tests {
 
     #[test]
     fn only_a_node_that_stays_late_beside_fast_ones_is_an_outlier() {
-        let (healthy, one_slow) = ([2; 3], [2, 400, 2]);
+        let healthy = [2; 3];
+        let one_slow = [2, 400, 2];
         assert_eq!(outliers(&[healthy, one_slow, one_slow]), [2]);
         assert!(outliers(&[one_slow, healthy, one_slow]).is_empty());
         assert!(outliers(&[healthy, [400; 3], [300, 500, 400], [400; 3], healthy]).is_empty());

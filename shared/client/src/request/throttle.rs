@@ -108,7 +108,8 @@ mod tests {
     #[tokio::test]
     async fn window_shrinks_once_per_burst_and_recovers() {
         let throttle = Throttle::default();
-        let (slots, now) = (take(&throttle, 400).await, Instant::now());
+        let slots = take(&throttle, 400).await;
+        let now = Instant::now();
         (0..50).for_each(|_| throttle.shrink("n1", Duration::from_millis(50), now));
         assert_eq!(throttle.slot(Duration::ZERO).await.err().as_deref(), Some("n1"));
         drop(slots);

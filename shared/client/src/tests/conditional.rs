@@ -10,11 +10,13 @@ async fn create(client: &Client, options: &ConditionalOptions) -> Result<Conditi
 #[tokio::test]
 async fn an_update_moves_on_after_failures_that_wrote_nothing() {
     let fixture = Fixture::of(3);
-    let (owners, version) = (fixture.owners(&key("lock")), Version::of_dots([[1, 1]]));
+    let owners = fixture.owners(&key("lock"));
+    let version = Version::of_dots([[1, 1]]);
     fixture.script(owners[0], |_| Reply::Overloaded(1));
     fixture.script(owners[1], |_| Reply::Fail(quorum_not_met()));
     fixture.script(owners[2], move |_| Reply::Answer(Answer::Updated(Updated::new(false, version, 0))));
-    let (client, options) = (fixture.client().await, ConditionalOptions::default());
+    let client = fixture.client().await;
+    let options = ConditionalOptions::default();
     assert_eq!(create(&client, &options).await.unwrap(), Conditional::NotMet(version));
     assert_eq!(nodes(&fixture.received()), owners);
 

@@ -51,7 +51,8 @@ fn old_cluster(protocol: u16) -> Fixture {
 
 /// The keys, and the partitions that cannot be listed.
 async fn drain(mut stream: crate::KeyStream) -> (Vec<Key>, Vec<u32>) {
-    let (mut found, mut missing) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut missing = Vec::new();
     while let Some(key) = stream.next().await {
         match key {
             Ok(key) => found.push(key),
@@ -77,14 +78,16 @@ async fn every_way_of_listing_is_complete_on_nodes_of_every_release() {
     let newest = Fixture::of(3);
     newest.script_all(short_pages);
     for fixture in [newest, old_cluster(2), old_cluster(1)] {
-        let (client, all) = (fixture.client().await, stored(|_, _| true));
+        let client = fixture.client().await;
+        let all = stored(|_, _| true);
         assert_eq!(list(&client, KeysOptions::default()).await, (all.clone(), vec![]));
         let options = KeysOptions { prefix: "b3".into(), ..KeysOptions::default() };
         assert_eq!(list(&client, options).await.0, stored(|key, _| key.as_bytes().starts_with(b"b3")));
         let options = KeysOptions { after: Some(all[50].clone()), ..KeysOptions::default() };
         assert_eq!(list(&client, options).await.0, all[51..]);
 
-        let (mut paged, mut next) = (Vec::new(), Some(None));
+        let mut paged = Vec::new();
+        let mut next = Some(None);
         while let Some(after) = next {
             let page = client.keys_page(&default_bucket(), PartitionId(4), after, None).await.unwrap();
             paged.extend(page.keys);

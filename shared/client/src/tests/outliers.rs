@@ -71,7 +71,8 @@ async fn a_late_put_moves_on_and_later_requests_avoid_its_node() {
     fixture.script(owners[0], succeed);
     put(&client, "cart").await.unwrap();
     fixture.script_all(succeed);
-    let (before, options) = (fixture.received().len(), ConditionalOptions::default());
+    let before = fixture.received().len();
+    let options = ConditionalOptions::default();
     put(&client, "cart").await.unwrap();
     get(&client, "cart").await.unwrap();
     _ = client.put_if_absent(&default_bucket(), &key("cart"), Value::from("me"), &options).await.unwrap();
@@ -108,13 +109,17 @@ async fn a_hedge_that_is_slow_or_refused_changes_nothing() {
 #[tokio::test]
 async fn an_update_waits_out_a_pause_and_the_next_avoids_that_node() {
     let (fixture, owners, client) = warm_client(0).await;
-    let (bucket, cart, options) = (default_bucket(), key("cart"), ConditionalOptions::default());
+    let bucket = default_bucket();
+    let cart = key("cart");
+    let options = ConditionalOptions::default();
     let update =
         async || _ = client.put_if_absent(&bucket, &cart, Value::from("me"), &options).await.unwrap();
     for _ in 0..8 {
         update().await;
     }
-    let (before, paused, shared) = (fixture.received().len(), owners[0], Arc::clone(&fixture.shared));
+    let before = fixture.received().len();
+    let paused = owners[0];
+    let shared = Arc::clone(&fixture.shared);
     fixture.script(paused, move |_| {
         *shared.ignores_probes.lock().unwrap() = Some(paused);
         Reply::Hold(Answer::Updated(Updated::new(false, Version::absent(), 0)))

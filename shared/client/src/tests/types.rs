@@ -80,8 +80,9 @@ async fn the_single_gets_after_a_batch_or_a_scan_accept_the_same_types() {
         Verb::Batch(_) => Reply::Answer(Answer::Batch(Vec::new())),
         _ => Reply::Answer(got(&["milk"])),
     });
-    let (client, keys, options) =
-        (fixture.client().await, [(default_bucket(), key("cart"))], GetOptions::default());
+    let client = fixture.client().await;
+    let keys = [(default_bucket(), key("cart"))];
+    let options = GetOptions::default();
     let accepts = |(_, request): &(usize, Request)| request.options.reads_collections;
 
     client.get_batch(&keys, &options).await.remove(0).unwrap();

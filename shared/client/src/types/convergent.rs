@@ -127,8 +127,12 @@ impl Client {
         let mut update = self.build_update(bucket, key, Vec::new(), operations).await?;
         self.map().quorum.with(r, w).map_err(|error| failed(error.into()))?;
         let mut quorums = Convergent::default();
-        (quorums.r, quorums.w, quorums.strict, quorums.durability) = (r, w, strict, durability);
-        (update.convergent, update.is_all_or_nothing) = (Some(quorums), true);
+        quorums.r = r;
+        quorums.w = w;
+        quorums.strict = strict;
+        quorums.durability = durability;
+        update.convergent = Some(quorums);
+        update.is_all_or_nothing = true;
         Ok(update)
     }
 }

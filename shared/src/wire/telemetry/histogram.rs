@@ -82,7 +82,8 @@ impl Histogram {
             return self.combine(other, u64::saturating_add);
         }
         let mut merged = Vec::with_capacity(self.buckets.len() + other.buckets.len());
-        let (mut ours, mut theirs) = (self.buckets.iter().peekable(), other.buckets.iter().peekable());
+        let mut ours = self.buckets.iter().peekable();
+        let mut theirs = other.buckets.iter().peekable();
         while let Some(&(upper_us, count)) = match (ours.peek(), theirs.peek()) {
             (Some(our), Some(their)) if their.0 < our.0 => theirs.next(),
             (Some(_), _) => ours.next(),
@@ -247,7 +248,8 @@ mod tests {
             prop_assert_eq!(Histogram::new(coarse.buckets().to_vec()), Ok(coarse.clone()));
             prop_assert_eq!(coarse.count(), fine.count());
             for per_million in [1, 500_000, 990_000, 999_000, 1_000_000] {
-                let (fine, coarse) = (fine.quantile_us(per_million), coarse.quantile_us(per_million));
+                let fine = fine.quantile_us(per_million);
+                let coarse = coarse.quantile_us(per_million);
                 let (Some(fine), Some(coarse)) = (fine, coarse) else { continue };
                 prop_assert!(coarse >= fine && coarse - fine <= fine >> bits, "{} and {}", fine, coarse);
             }

@@ -81,7 +81,9 @@ impl Admission {
         })?;
         let mut streams = Streams::accept(&connection).await.map_err(|error| lost(&connection, error))?;
         streams.welcome().await.map_err(|error| lost(&connection, error))?;
-        let (settings, counters, revoked) = (&self.settings, &self.counters, &self.revoked);
+        let settings = &self.settings;
+        let counters = &self.counters;
+        let revoked = &self.revoked;
         Ok(Link::start(connection, peer, streams, EndpointContext { settings, counters, revoked }, permit))
     }
 
@@ -106,7 +108,8 @@ impl Admission {
 
     fn permit(&self, identity: &Identity, plane: Plane) -> Result<Permit, (Refusal, String)> {
         if identity.cluster != self.own.cluster {
-            let (theirs, ours) = (identity.cluster, self.own.cluster);
+            let theirs = identity.cluster;
+            let ours = self.own.cluster;
             let message = format!("the certificate is for cluster {theirs}, but this is cluster {ours}");
             return Err((Refusal::OtherCluster, message));
         }
@@ -130,7 +133,8 @@ pub(crate) fn verify_node(
 ) -> Result<Identity, String> {
     let identity = identity_of(connection).map_err(|error| error.to_string())?;
     if identity.cluster != own.cluster {
-        let (theirs, ours) = (identity.cluster, own.cluster);
+        let theirs = identity.cluster;
+        let ours = own.cluster;
         return Err(format!("it belongs to cluster {theirs}, not {ours}"));
     }
     if identity.role != Role::Node {

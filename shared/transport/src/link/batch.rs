@@ -39,7 +39,8 @@ impl MessageBatch {
     /// Appends a message to the payload of the last frame. Returns false and changes nothing if the batch is
     /// empty, the frame would be too long, or `encode` fails.
     pub fn extend_last<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> bool {
-        let (end, end_max) = (self.frames.len(), self.last + HEADER_BYTES + QUICK_PAYLOAD_BYTES_MAX);
+        let end = self.frames.len();
+        let end_max = self.last + HEADER_BYTES + QUICK_PAYLOAD_BYTES_MAX;
         let fits = self.count > 0 && encode(&mut self.frames).is_ok() && self.frames.len() <= end_max;
         if fits {
             self.finish_last_frame();

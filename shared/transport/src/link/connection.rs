@@ -251,7 +251,8 @@ impl Connection {
 
     /// Whether the connection is close to its maximum age and should be replaced.
     pub fn is_ageing(&self) -> bool {
-        let (link, age_max) = (self.link(), self.link().settings.age_max);
+        let link = self.link();
+        let age_max = self.link().settings.age_max;
         link.opened.elapsed() >= age_max.saturating_sub(age_max / RETIREMENT_DIVISOR)
     }
 

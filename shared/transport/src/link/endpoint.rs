@@ -122,7 +122,8 @@ impl Endpoint {
             tokio::spawn(accept_loop(quinn.clone(), mark, admission, sender));
         }
         let client_configs = RwLock::new(Arc::new(client_configs));
-        let (admitted, turned_away) = (Mutex::new(admitted), Mutex::new(turned_away));
+        let admitted = Mutex::new(admitted);
+        let turned_away = Mutex::new(turned_away);
         let inner = Inner {
             quinn,
             socket,
@@ -141,8 +142,8 @@ impl Endpoint {
 
     /// Creates a client endpoint on an ephemeral port, dual-stack if the host supports it.
     pub fn dialer(credentials: &Credentials, settings: Settings) -> Result<Self, LinkError> {
-        let (v6, v4) =
-            (SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)), SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
+        let v6 = SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0));
+        let v4 = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         Self::bind(v6, credentials, settings.clone()).or_else(|_| Self::bind(v4, credentials, settings))
     }
 
@@ -200,7 +201,9 @@ impl Endpoint {
             StreamSetupError::Protocol(reason) => LinkError::WrongPeer { addr, reason: reason.into() },
         })?;
         let peer = Peer { identity, plane, protocol, addr, accepted: false };
-        let (settings, counters, revoked) = (&inner.settings, &inner.counters, &inner.revoked);
+        let settings = &inner.settings;
+        let counters = &inner.counters;
+        let revoked = &inner.revoked;
         let context = EndpointContext { settings, counters, revoked };
         // A dialled connection keeps its endpoint alive.
         let link = Link::start(quinn, peer, streams, context, self.clone());
@@ -219,7 +222,8 @@ impl Endpoint {
     pub fn reload(&self, credentials: &Credentials) -> Result<(), LinkError> {
         let inner = &self.inner;
         let invalid = |reason: String| LinkError::NotForThisEndpoint { reason };
-        let (own, new) = (&inner.own, &credentials.identity);
+        let own = &inner.own;
+        let new = &credentials.identity;
         if (own.cluster, own.role, own.node, &own.name) != (new.cluster, new.role, new.node, &new.name) {
             return Err(invalid(format!(
                 "it is for {new} in cluster {}, but this is {own} in cluster {}",
@@ -322,7 +326,8 @@ async fn accept_loop(
             let _ = incoming.retry();
         } else {
             let handshake = admission.limiter.handshake();
-            let (admission, admitted) = (Arc::clone(&admission), admitted.clone());
+            let admission = Arc::clone(&admission);
+            let admitted = admitted.clone();
             tokio::spawn(async move {
                 if let Some(link) = admission.admit(incoming).await {
                     // If the receiver is gone, dropping the connection closes it.

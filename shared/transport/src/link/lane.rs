@@ -172,7 +172,8 @@ impl Lane {
 
     /// Removes the expired entries of a batch.
     pub(crate) fn drop_expired(&self, batch: &mut Vec<Queued>) {
-        let (mut now, before) = (None, batch.len());
+        let mut now = None;
+        let before = batch.len();
         batch.retain(|queued| {
             queued.times.is_none_or(|(_, expires)| *now.get_or_insert_with(Instant::now) < expires)
         });

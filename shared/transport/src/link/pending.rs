@@ -84,7 +84,8 @@ mod tests {
     #[tokio::test]
     async fn resolves_by_correlation_id_and_frees_slot_on_drop() {
         let pending = Pending::default();
-        let (mut one, two) = (pending.register().unwrap(), pending.register().unwrap());
+        let mut one = pending.register().unwrap();
+        let two = pending.register().unwrap();
         pending.resolve(two.correlation, Err("no".into()));
         pending.resolve(one.correlation, Ok(Bytes::from_static(b"yes")));
         assert_eq!((&mut one.outcome).await.unwrap(), Ok(Bytes::from_static(b"yes")));

@@ -42,7 +42,8 @@ impl ProbingSocket {
         {
             to.set_ip(ip.to_ipv6_mapped().into());
         }
-        let (nonce, (echoed, echo)) = (RandomState::new().hash_one(to).to_le_bytes(), oneshot::channel());
+        let nonce = RandomState::new().hash_one(to).to_le_bytes();
+        let (echoed, echo) = oneshot::channel();
         self.waiting().retain(|_, waiting| !waiting.is_closed());
         self.waiting().insert(nonce, echoed);
         self.send(&[*REQUEST, nonce], bytes, to, None);

@@ -73,7 +73,8 @@ impl Link {
         endpoint: EndpointContext<'_>,
         permit: S,
     ) -> Arc<Self> {
-        let (settings, counters) = (Arc::clone(endpoint.settings), Arc::clone(endpoint.counters));
+        let settings = Arc::clone(endpoint.settings);
+        let counters = Arc::clone(endpoint.counters);
         let watch = endpoint.revoked.watch();
         let in_flight_max = u32::try_from(settings.asks_in_flight_max.max(1)).unwrap_or(u32::MAX);
         counters.opened(peer.accepted);

@@ -82,7 +82,8 @@ impl Streams {
 
     /// Accepts the streams, in any order. The first shows which set the peer opens.
     pub(crate) async fn accept(connection: &quinn::Connection) -> Result<Self, StreamSetupError> {
-        let (mut streams, mut kinds) = (BTreeMap::new(), TWO_LANES);
+        let mut streams = BTreeMap::new();
+        let mut kinds = TWO_LANES;
         while streams.len() < kinds.len() {
             let mut stream = connection.accept_bi().await?;
             let mut announced = [0];
@@ -167,9 +168,11 @@ fn priority_of(link: &Link, id: LaneId) -> i32 {
 
 /// Writes a lane's frames in batches until the connection closes.
 async fn write(link: Arc<Link>, id: LaneId, mut stream: SendStream) {
-    let (lane, mut priority) = (link.lane(id), 0);
+    let lane = link.lane(id);
+    let mut priority = 0;
     let mut frames = Vec::new();
-    let (mut batch, mut yielding) = (Batch::default(), Yielding::default());
+    let mut batch = Batch::default();
+    let mut yielding = Yielding::default();
     loop {
         let is_limited = link.has_all_lanes && lane.unconfirmed() >= 2 * RECEIPT_BYTES;
         let window =

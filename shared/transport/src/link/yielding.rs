@@ -82,7 +82,8 @@ mod tests {
 
     /// The window after ten seconds on a link with a base round trip of 80 ms.
     fn window(rtt_ms: u64, congestion_events: u64, request_bytes_per_step: u64) -> u64 {
-        let (mut yielding, start) = (Yielding::default(), Instant::now());
+        let mut yielding = Yielding::default();
+        let start = Instant::now();
         let [rtt, min_rtt] = [rtt_ms, 80].map(Duration::from_millis);
         let windows = (0..1_000).map(|step| {
             let request_bytes = step * request_bytes_per_step;

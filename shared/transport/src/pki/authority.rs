@@ -486,7 +486,8 @@ fn params(window: Window, common_name: &str) -> Result<CertificateParams, Author
 
 fn dates(window: Window) -> Option<(OffsetDateTime, OffsetDateTime)> {
     let date = |second: u64| OffsetDateTime::from_unix_timestamp(i64::try_from(second).ok()?).ok();
-    let (from, until) = (date(window.not_before)?, date(window.not_after)?);
+    let from = date(window.not_before)?;
+    let until = date(window.not_after)?;
     (from < until).then_some((from, until))
 }
 

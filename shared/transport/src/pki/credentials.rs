@@ -147,7 +147,8 @@ impl Paths<'_> {
 impl Credentials {
     /// Loads and validates the CA bundle, the certificate with any intermediates, and the private key.
     pub fn read(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, CredentialsError> {
-        let (authority_pem, certificate_pem) = (read_pem(authority)?, read_pem(certificate)?);
+        let authority_pem = read_pem(authority)?;
+        let certificate_pem = read_pem(certificate)?;
         let paths = Paths { authority, certificate, key };
         Self::validate(&paths, &authority_pem, &certificate_pem, &read_key(key)?, &Clock::system())
     }
@@ -206,13 +207,15 @@ impl Credentials {
             return Err(CredentialsError::AuthorityEnded { path, not_after: last.not_after });
         }
         for (_, authority) in &expired {
-            let (file, authority) = (paths.authority.display(), describe_authority(authority));
+            let file = paths.authority.display();
+            let authority = describe_authority(authority);
             tracing::warn!(%file, authority, "a CA has expired and is no longer trusted: remove it from the file");
         }
         let describe_all = |some: &[&(_, AuthorityInfo)]| {
             some.iter().map(|(_, authority)| describe_authority(authority)).collect()
         };
-        let (trusted, expired) = (describe_all(&unexpired), describe_all(&expired));
+        let trusted = describe_all(&unexpired);
+        let expired = describe_all(&expired);
         let trust = trust(paths.authority, &authorities)?;
         let chain = certificates(paths.certificate, certificate_pem)?;
         let key = matching_key(paths.key, key_pem, &chain)?;
@@ -354,7 +357,8 @@ fn verify_chain(
     check_validity(paths.certificate, identity.not_before, identity.not_after, now)?;
     let issuer = authorities.iter().find(|(_, authority)| authority.name == identity.issuer);
     if let Some((_, authority)) = issuer.filter(|(_, authority)| now > authority.not_after) {
-        let (path, not_after) = (paths.authority.to_owned(), authority.not_after);
+        let path = paths.authority.to_owned();
+        let not_after = authority.not_after;
         return Err(CredentialsError::AuthorityEnded { path, not_after });
     }
     let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(now));

@@ -38,8 +38,8 @@ pub(crate) fn replacement_steps<'a>(
     if certificate == key {
         return vec![(key, [certificate_pem, key_pem].concat(), 0o600)];
     }
-    let (new_certificate, new_key) =
-        ((certificate, certificate_pem.to_owned(), 0o644), (key, key_pem.to_owned(), 0o600));
+    let new_certificate = (certificate, certificate_pem.to_owned(), 0o644);
+    let new_key = (key, key_pem.to_owned(), 0o600);
     match files::read_pem(key).ok().filter(|old| pem::private_key(old).is_ok()) {
         Some(old) => vec![(key, [&old, "\n", key_pem].concat(), 0o600), new_certificate, new_key],
         None => vec![new_key, new_certificate],

@@ -60,7 +60,8 @@ async fn each_role_is_limited_to_its_planes() {
 async fn a_stalled_client_learns_why_it_was_refused() {
     let authority = authority(1);
     let node = node(&authority);
-    let (addr, stall) = (node.local_addr(), || std::thread::sleep(Duration::from_millis(300)));
+    let addr = node.local_addr();
+    let stall = || std::thread::sleep(Duration::from_millis(300));
     let dial = async move {
         let tool = tool(&authority, Role::Operator);
         let mut dial = std::pin::pin!(tool.dial(addr, Plane::Admin));
@@ -84,9 +85,11 @@ async fn a_stalled_client_learns_why_it_was_refused() {
 #[tokio::test]
 async fn both_sides_learn_the_peer_identity() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Admin));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Admin);
     let (dialled, accepted) = tokio::join!(tool.dial(node.local_addr(), Plane::Admin), node.accept());
-    let (dialled, accepted) = (dialled.unwrap(), accepted.unwrap());
+    let dialled = dialled.unwrap();
+    let accepted = accepted.unwrap();
     assert_eq!(&accepted.identity, tool.identity());
     assert_eq!(accepted.identity.to_string(), "admin alice");
     assert_eq!(accepted.plane, Plane::Admin);
@@ -119,7 +122,8 @@ async fn rejects_client_without_certificate() {
 #[tokio::test]
 async fn reports_rejections_with_peer_details() {
     let authority = authority(1);
-    let (node, olga) = (node(&authority), tool(&authority, Role::Operator));
+    let node = node(&authority);
+    let olga = tool(&authority, Role::Operator);
     olga.dial(node.local_addr(), Plane::Admin).await.unwrap_err();
     let report = node.next_turned_away().await.unwrap();
     assert_eq!((report.identity.as_ref(), report.plane), (Some(olga.identity()), Some(Plane::Admin)));
@@ -164,7 +168,8 @@ async fn rejects_unknown_protocol() {
 
 #[tokio::test]
 async fn a_certificate_of_another_authority_is_refused_by_either_end() {
-    let (ours, theirs) = (authority(1), authority(1));
+    let ours = authority(1);
+    let theirs = authority(1);
     let node = node(&ours);
     let stranger = tool(&theirs, Role::Admin).dial(node.local_addr(), Plane::Look).await.unwrap_err();
     assert!(
@@ -259,7 +264,8 @@ async fn rejects_trusted_certificates_with_invalid_identities() {
     let authority = authority(1);
     let node = node(&authority);
     let here = "dynamo://00000000000000000000000000000001";
-    let (admin, twice) = (format!("{here}/admin/a"), format!("{here}/client/a"));
+    let admin = format!("{here}/admin/a");
+    let twice = format!("{here}/client/a");
     for (uris, message) in [
         (vec![], "has no role"),
         (vec!["https://example.org/"], "does not specify a cluster, role and name"),
@@ -318,7 +324,8 @@ async fn enforces_connection_and_handshake_limits() {
     let settings = Settings { connections_per_certificate_max: 1, ..Settings::default() };
     let node = node_with(&authority, settings);
     echo(&node);
-    let (first, other) = (tool(&authority, Role::Client), tool(&authority, Role::Client));
+    let first = tool(&authority, Role::Client);
+    let other = tool(&authority, Role::Client);
     let held = first.dial(node.local_addr(), Plane::Client).await.unwrap();
     let error = first.dial(node.local_addr(), Plane::Look).await.unwrap_err();
     assert!(error.to_string().ends_with("is unreachable: too many connections"), "{error}");

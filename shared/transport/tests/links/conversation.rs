@@ -25,7 +25,8 @@ async fn ask(incoming: impl Future<Output = Option<Incoming>>) -> (Bytes, Respon
 #[tokio::test]
 async fn concurrent_requests_complete_out_of_order() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let (client, server) = pair(&node, &tool).await;
     let mut requests = JoinSet::new();
     for number in 0..1000_u32 {
@@ -67,14 +68,16 @@ async fn negotiates_newest_common_protocol() {
 #[tokio::test]
 async fn a_long_payload_does_not_hold_up_short_ones() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let order = Arc::new(Mutex::new(Vec::new()));
     let mut requests = JoinSet::new();
     let sizes = std::iter::once(PAYLOAD_BYTES_MAX).chain(std::iter::repeat_n(1000, 20));
     for bytes in sizes {
-        let (connection, order) = (connection.clone(), Arc::clone(&order));
+        let connection = connection.clone();
+        let order = Arc::clone(&order);
         requests.spawn(async move {
             let payload = Bytes::from(vec![7; bytes]);
             assert_eq!(connection.ask(payload.clone(), deadline()).await, Ok(payload));
@@ -90,9 +93,11 @@ async fn a_long_payload_does_not_hold_up_short_ones() {
 #[tokio::test]
 async fn one_way_messages_arrive_in_order() {
     let authority = authority(1);
-    let (one, two) = (node(&authority), node(&authority));
+    let one = node(&authority);
+    let two = node(&authority);
     let (dialled, accepted) = tokio::join!(two.dial(one.local_addr(), Plane::Peer), one.accept());
-    let (dialled, accepted) = (dialled.unwrap(), accepted.unwrap());
+    let dialled = dialled.unwrap();
+    let accepted = accepted.unwrap();
     assert_eq!(accepted.plane, Plane::Peer);
     for (from, to) in [(&dialled, &accepted.connection), (&accepted.connection, &dialled)] {
         for number in 0..500_u32 {
@@ -114,9 +119,11 @@ async fn one_way_messages_arrive_in_order() {
 async fn full_queue_rejects_only_the_new_message() {
     let authority = authority(1);
     let settings = Settings { queue_messages_max: 4, ..Settings::default() };
-    let (one, two) = (node(&authority), node_with(&authority, settings));
+    let one = node(&authority);
+    let two = node_with(&authority, settings);
     let (dialled, accepted) = tokio::join!(two.dial(one.local_addr(), Plane::Peer), one.accept());
-    let (dialled, accepted) = (dialled.unwrap(), accepted.unwrap().connection);
+    let dialled = dialled.unwrap();
+    let accepted = accepted.unwrap().connection;
     // The runtime is single-threaded, so nothing is written until this test awaits.
     for number in 0..4 {
         dialled.try_tell(Bytes::from(vec![number])).unwrap();
@@ -133,7 +140,8 @@ async fn full_queue_rejects_only_the_new_message() {
 #[tokio::test]
 async fn rejects_oversized_payload_locally() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let long = Bytes::from(vec![0; PAYLOAD_BYTES_MAX + 1]);
@@ -146,7 +154,8 @@ async fn rejects_oversized_payload_locally() {
 #[tokio::test]
 async fn request_times_out_and_frees_its_slot() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let (client, server) = pair(&node, &tool).await;
     let short_deadline = Instant::now() + Duration::from_millis(50);
     let error = client.ask(Bytes::from_static(b"x"), short_deadline).await.unwrap_err();
@@ -161,7 +170,8 @@ async fn request_times_out_and_frees_its_slot() {
 #[tokio::test]
 async fn rejected_and_dropped_requests_return_a_reason() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let (client, server) = pair(&node, &tool).await;
     let refusing = async {
         ask(server.next_incoming()).await.1.refuse("not today");
@@ -203,7 +213,8 @@ async fn in_flight_limit_applies_backpressure() {
 #[tokio::test]
 async fn pending_requests_fail_with_the_close_reason() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let (client, server) = pair(&node, &tool).await;
     let closing = async {
         let request = ask(server.next_incoming()).await;
@@ -221,7 +232,8 @@ async fn pending_requests_fail_with_the_close_reason() {
 #[tokio::test]
 async fn dropping_the_last_handle_closes_the_connection() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let (client, server) = pair(&node, &tool).await;
     client.try_tell(Bytes::from_static(b"never taken")).unwrap();
     drop(client);

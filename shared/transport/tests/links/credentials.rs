@@ -153,7 +153,8 @@ fn accepts_reencoded_and_reflowed_pem() {
 /// During a rotation, `cat old.pem new.pem` must work even if the first file lacks a trailing newline.
 #[test]
 fn trusts_every_ca_in_a_bundle() {
-    let (old, new) = (authority(7), authority(7));
+    let old = authority(7);
+    let new = authority(7);
     let files = Files::new(&old, long());
     let concatenated = |first: &Authority, second: &Authority| {
         let both = ["\u{feff}", first.certificate_pem().trim_end(), second.certificate_pem()].concat();
@@ -169,7 +170,8 @@ fn trusts_every_ca_in_a_bundle() {
 /// Certificates from an expired CA are untrusted regardless of their own validity period.
 #[test]
 fn expired_ca_is_skipped_or_fails_if_alone() {
-    let (old, new) = (authority(7), authority(7));
+    let old = authority(7);
+    let new = authority(7);
     let ends = old.window().not_after;
     let successor_ends = Window { not_after: ends + 365 * DAY_S, ..long() };
     let lasting = Authority::create(ClusterId(7), successor_ends).unwrap();
@@ -238,7 +240,8 @@ fn writes_keys_as_pkcs8_v1() {
 #[test]
 fn a_key_of_another_certificate_is_refused() {
     let authority = authority(7);
-    let (files, other) = (Files::new(&authority, long()), Files::new(&authority, long()));
+    let files = Files::new(&authority, long());
+    let other = Files::new(&authority, long());
     fs::copy(&other.key, &files.key).unwrap();
     assert!(matches!(files.read(), Err(CredentialsError::Mismatch { .. })));
 }
@@ -271,7 +274,8 @@ fn rejects_certificate_without_identity() {
 #[test]
 fn reloaded_ca_issues_valid_certificates() {
     let folder = tempfile::tempdir().unwrap();
-    let (certificate, key) = (folder.path().join("ca.crt"), folder.path().join("ca.key"));
+    let certificate = folder.path().join("ca.crt");
+    let key = folder.path().join("ca.key");
     let made = authority(7);
     made.write(&certificate, &key).unwrap();
     assert_eq!(mode(&key), 0o600);
@@ -286,7 +290,8 @@ fn reloaded_ca_issues_valid_certificates() {
 
 #[test]
 fn an_authority_needs_its_own_key_and_a_cluster() {
-    let (one, two) = (authority(1), authority(2));
+    let one = authority(1);
+    let two = authority(2);
     assert!(Authority::from_pem(one.certificate_pem(), &two.key_pem()).is_err());
     let issued = one.issue(&subject(Role::Admin), long()).unwrap();
     assert!(Authority::from_pem(&issued.certificate_pem, &issued.key_pem).is_err());

@@ -114,8 +114,8 @@ pub(crate) async fn assert_echoes(connection: &Connection) {
 
 /// Issues a certificate with arbitrary URIs, valid for both client and server use.
 pub(crate) fn forged(authority: &Authority, uris: &[&str]) -> Issued {
-    let (key, params) =
-        (rcgen::KeyPair::generate().unwrap(), rcgen::CertificateParams::new(["dynamo".to_owned()]));
+    let key = rcgen::KeyPair::generate().unwrap();
+    let params = rcgen::CertificateParams::new(["dynamo".to_owned()]);
     let mut params = params.unwrap();
     params.subject_alt_names.extend(uris.iter().map(|uri| rcgen::SanType::URI((*uri).try_into().unwrap())));
     let authority_key = rcgen::KeyPair::from_pem(&authority.key_pem()).unwrap();

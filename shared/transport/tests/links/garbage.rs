@@ -12,7 +12,8 @@ use shared::wire::{Plane, Protocol};
 #[tokio::test]
 async fn ignores_random_datagrams() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let socket = tokio::net::UdpSocket::bind(fixture::loopback()).await.unwrap();
@@ -34,7 +35,8 @@ async fn ignores_random_datagrams() {
 /// Sets up valid streams and writes `bytes` on the quick one. Returns the node's close reason and counters.
 async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let good = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let issued = authority.issue(&subject(Role::Client), long()).unwrap();
@@ -42,7 +44,8 @@ async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
         dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
             .await
             .unwrap();
-    let (mut quick, mut bulk) = (bad.open_bi().await.unwrap(), bad.open_bi().await.unwrap());
+    let mut quick = bad.open_bi().await.unwrap();
+    let mut bulk = bad.open_bi().await.unwrap();
     quick.0.write_all(b"Q").await.unwrap();
     bulk.0.write_all(b"B").await.unwrap();
     let mut welcome = [0];

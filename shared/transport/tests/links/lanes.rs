@@ -18,11 +18,13 @@ async fn values_that_wait_too_long_are_never_sent_and_do_not_delay_control_traff
     let node = node_with(&authority, Settings { queue_messages_max: 4, ..Settings::default() });
     let peer = tool(&authority, Role::Node);
     let (sender, accepted) = tokio::join!(peer.dial(node.local_addr(), Plane::Peer), node.accept());
-    let (sender, receiver) = (sender.unwrap(), accepted.unwrap().connection);
+    let sender = sender.unwrap();
+    let receiver = accepted.unwrap().connection;
     let send = |payload: &Bytes, traffic, expires_after| {
         sender.try_send(payload.clone(), Urgency { traffic, expires_after }).unwrap();
     };
-    let (value, long) = (Bytes::from(vec![0; 10_000]), Duration::from_mins(1));
+    let value = Bytes::from(vec![0; 10_000]);
+    let long = Duration::from_mins(1);
     (0..SENT).for_each(|_| send(&value, Traffic::Values, Duration::from_millis(500)));
     send(&"last".into(), Traffic::Values, long);
     // The receiver is not reading.

@@ -44,10 +44,12 @@ async fn a_node_reaches_its_clone_but_not_itself() {
 #[tokio::test]
 async fn reload_affects_only_new_connections() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let before = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
-    let (new_node, new_tool) = (credentials(&authority, Role::Node), credentials(&authority, Role::Client));
+    let new_node = credentials(&authority, Role::Node);
+    let new_tool = credentials(&authority, Role::Client);
     node.reload(&new_node).unwrap();
     tool.reload(&new_tool).unwrap();
     let after = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
@@ -67,7 +69,8 @@ async fn ca_rotation_preserves_connectivity() {
         let issued = by.issue(&subject(role), long()).unwrap();
         Credentials::from_pem(pem, &issued.certificate_pem, &issued.key_pem, &Clock::system()).unwrap()
     };
-    let (node, tool) = (node(&old), tool(&old, Role::Client));
+    let node = node(&old);
+    let tool = tool(&old, Role::Client);
     echo(&node);
     for (trusted, by) in [(new.certificate_pem(), &old), (new.certificate_pem(), &new), (alone, &new)] {
         node.reload(&with(trusted, by, Role::Node)).unwrap();
@@ -81,8 +84,10 @@ async fn ca_rotation_preserves_connectivity() {
 
 #[tokio::test]
 async fn reload_rejects_a_different_identity() {
-    let (ours, theirs) = (authority(1), authority(2));
-    let (node, tool) = (node(&ours), tool(&ours, Role::Client));
+    let ours = authority(1);
+    let theirs = authority(2);
+    let node = node(&ours);
+    let tool = tool(&ours, Role::Client);
     echo(&node);
     for foreign in [credentials(&theirs, Role::Node), credentials(&ours, Role::Client)] {
         let error = node.reload(&foreign).unwrap_err();
@@ -100,7 +105,8 @@ async fn closes_when_peer_certificate_expires() {
         move || time.load(SeqCst)
     });
     let settings = Settings { clock, expiry_check: Duration::from_millis(10), ..Settings::default() };
-    let (node, tool) = (node_with(&authority, settings), tool(&authority, Role::Client));
+    let node = node_with(&authority, settings);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     assert_echoes(&connection).await;
@@ -128,12 +134,14 @@ async fn pool_replaces_connection_at_max_age() {
 #[tokio::test]
 async fn concurrent_callers_share_one_dial() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     echo(&node);
     let pool = Pool::new(tool);
     let mut callers = JoinSet::new();
     for _ in 0..50 {
-        let (pool, addr) = (pool.clone(), node.local_addr());
+        let pool = pool.clone();
+        let addr = node.local_addr();
         callers
             .spawn(async move { pool.ask(addr, Plane::Client, Bytes::from_static(b"x"), deadline()).await });
     }
@@ -190,7 +198,9 @@ fn restarted_node_resets_stale_connections() {
     // With a second worker, one could still send a close frame while the other drops the endpoint.
     let runtime =
         || tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let (first_runtime, second_runtime, users) = (runtime(), runtime(), runtime());
+    let first_runtime = runtime();
+    let second_runtime = runtime();
+    let users = runtime();
     // With this idle timeout, only a reset can close the connection in time.
     let long_idle = Settings { idle_timeout: Duration::from_hours(1), ..Settings::default() };
     let bind = |addr| Endpoint::bind(addr, &same, long_idle.clone());
@@ -270,7 +280,8 @@ async fn reconnects_after_back_off() {
 #[tokio::test]
 async fn forget_closes_pooled_connections() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let pool = Pool::new(tool);
     let (pooled, accepted) =
         tokio::join!(pool.connection(node.local_addr(), Plane::Client, deadline()), node.accept());
@@ -283,7 +294,8 @@ async fn forget_closes_pooled_connections() {
 #[tokio::test]
 async fn counts_open_connections() {
     let authority = authority(1);
-    let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+    let node = node(&authority);
+    let tool = tool(&authority, Role::Client);
     let (dialled, accepted) = fixture::pair(&node, &tool).await;
     assert_eq!(node.counters().connections_open, 1);
     assert_eq!((tool.counters().connections_open, tool.counters().dialled), (1, 1));

@@ -35,14 +35,17 @@ struct MtuStats {
 impl Path {
     async fn of(allowed_bytes: usize) -> Self {
         let authority = authority(1);
-        let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+        let node = node(&authority);
+        let tool = tool(&authority, Role::Client);
         echo(&node);
         let socket = UdpSocket::bind(loopback()).await.unwrap();
-        let (relay, called) = (socket.local_addr().unwrap(), node.local_addr());
+        let relay = socket.local_addr().unwrap();
+        let called = node.local_addr();
         let stats = Arc::new(MtuStats { allowed_bytes: allowed_bytes.into(), ..MtuStats::default() });
         let seen = Arc::clone(&stats);
         tokio::spawn(async move {
-            let (mut datagram, mut caller) = (vec![0; 65_536], called);
+            let mut datagram = vec![0; 65_536];
+            let mut caller = called;
             while let Ok((bytes, from)) = socket.recv_from(&mut datagram).await {
                 caller = if from == called { caller } else { from };
                 if bytes <= seen.allowed_bytes.load(Relaxed) {
@@ -92,7 +95,8 @@ async fn uses_jumbo_frames_and_survives_mtu_drop() {
 async fn probes_distinguish_small_mtu_from_partition() {
     let path = Path::of(ETHERNET_BYTES).await;
     let ([_, tool], relay) = (&path.ends, path.connection.remote_addr());
-    let (long, short) = (Duration::from_mins(1), Duration::from_millis(100));
+    let long = Duration::from_mins(1);
+    let short = Duration::from_millis(100);
     assert!(tool.probe(relay, 1_200, long).await);
     path.ask(20_000).await;
     path.stats.allowed_bytes.store(1_100, Relaxed);

@@ -15,7 +15,8 @@ async fn revocation_rejects_and_disconnects_the_peer() {
     let authority = authority(1);
     let node = node(&authority);
     echo(&node);
-    let (revoked, other) = (tool(&authority, Role::Admin), tool(&authority, Role::Admin));
+    let revoked = tool(&authority, Role::Admin);
+    let other = tool(&authority, Role::Admin);
     let open = revoked.dial(node.local_addr(), Plane::Look).await.unwrap();
     let kept = other.dial(node.local_addr(), Plane::Look).await.unwrap();
     fixture::assert_echoes(&open).await;

@@ -56,8 +56,10 @@ pub fn all_down(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Dia
 }
 
 fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bool) -> Diagnosis {
-    let (name, known) = (&node.name, &node.background);
-    let (up, down) = (snapshot.seen_by(node.node, Liveness::Up), snapshot.seen_by(node.node, Liveness::Down));
+    let name = &node.name;
+    let known = &node.background;
+    let up = snapshot.seen_by(node.node, Liveness::Up);
+    let down = snapshot.seen_by(node.node, Liveness::Down);
     let expired = snapshot.certificate_of(name).filter(|certificate| certificate.is_expired(snapshot.now_ms));
     let command = |otherwise: String| {
         expired.map_or(otherwise, |certificate| Renewal::of(snapshot, certificate).command)

@@ -92,7 +92,8 @@ mod tests {
     const DAY_MS: u64 = 86_400_000;
 
     fn authority(name: &str, since: u64, days: u64) -> AuthorityFacts {
-        let (since_ms, until_ms) = (since, NOON_MS + days * DAY_MS);
+        let since_ms = since;
+        let until_ms = NOON_MS + days * DAY_MS;
         AuthorityFacts { name: name.into(), file: "ca.pem".into(), since_ms, until_ms }
     }
 

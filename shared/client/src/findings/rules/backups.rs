@@ -30,7 +30,8 @@ fn stale_backup(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     let times: Vec<Vec<u64>> = times.collect();
     // A node misses the backups that are taken while it is down.
     let interval_ms = longest_interval(times.iter().max_by_key(|times| times.len())?);
-    let (last_ms, configured_ms) = (times.iter().flatten().max(), snapshot.criteria.backup_age_ms);
+    let last_ms = times.iter().flatten().max();
+    let configured_ms = snapshot.criteria.backup_age_ms;
     let limit_ms = match configured_ms {
         0 => interval_ms.map_or(WEEKLY_MS, |ms| ms.saturating_mul(2).max(DAILY_MS)),
         ms => ms,

@@ -30,7 +30,9 @@ fn holder(report: &ClientsReport, ports: &[Port]) -> String {
 }
 
 fn descriptors(snapshot: &ClusterSnapshot, node: &Member, report: &NodeReport) -> Option<Diagnosis> {
-    let (name, open, limit) = (&node.name, report.descriptors_open?, report.descriptors_limit?);
+    let name = &node.name;
+    let open = report.descriptors_open?;
+    let limit = report.descriptors_limit?;
     if !reaches(open, limit, snapshot.criteria.descriptors_permille) {
         return None;
     }
@@ -55,7 +57,9 @@ fn connections(
     report: &ClientsReport,
     port: &PortStats,
 ) -> Option<Diagnosis> {
-    let (name, open, max) = (&node.name, port.open, port.max?);
+    let name = &node.name;
+    let open = port.open;
+    let max = port.max?;
     let has_refused = snapshot.is_current(report, port.refused.recent, port.refused.last_ms);
     let (severity, state) = if open >= max {
         (Severity::Critical, "is at its connection limit")
@@ -92,7 +96,9 @@ fn connections(
 }
 
 fn quota(snapshot: &ClusterSnapshot, bucket: &BucketUsage) -> Option<Diagnosis> {
-    let (name, usage, quota) = (&bucket.name, bucket.usage, bucket.options.quota);
+    let name = &bucket.name;
+    let usage = bucket.usage;
+    let quota = bucket.options.quota;
     let bytes =
         quota.bytes.map(|limit| (usage.bytes, limit, format!("{} of {}", size(usage.bytes), size(limit))));
     let keys =

@@ -110,7 +110,8 @@ fn expiry(
     let Some(until_ms) = until_ms else {
         return Some((Severity::Critical, "has expired, or is not valid yet".to_owned()));
     };
-    let (criteria, defaults) = (&snapshot.criteria, Criteria::default());
+    let criteria = &snapshot.criteria;
+    let defaults = Criteria::default();
     // A threshold that the operator has set applies as it is.
     let scaled = |ms: u64, default_ms: u64, scale: fn(ValidityPeriod, u64) -> u64| {
         validity.filter(|_| ms == default_ms).map_or(ms, |validity| scale(validity, ms))
@@ -155,7 +156,8 @@ fn validity(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> Optio
 }
 
 fn gateway(snapshot: &ClusterSnapshot, node: &Member, validity: ValidityPeriod) -> Option<Diagnosis> {
-    let ((severity, when), name) = (expiry(snapshot, Some(validity.until_ms), Some(validity))?, &node.name);
+    let (severity, when) = expiry(snapshot, Some(validity.until_ms), Some(validity))?;
+    let name = &node.name;
     let what = format!("the gateway certificate of {name} {when}");
     Some(
         Diagnosis::new(severity, Check::CertificateEnds, what, format!("node config {name}"))

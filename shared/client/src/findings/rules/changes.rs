@@ -53,7 +53,9 @@ pub fn add_changes(snapshot: &ClusterSnapshot, audited: &[AuditedChange], findin
             nodes.sort();
             nodes.dedup();
             let by = change.who.as_ref().map_or_else(String::new, |who| format!(" by {who}"));
-            let (time, nodes, what) = (snapshot.clock_time(change.at_ms), abbreviate(&nodes), &change.what);
+            let time = snapshot.clock_time(change.at_ms);
+            let nodes = abbreviate(&nodes);
+            let what = &change.what;
             let more = if what.chars().count() > TEXT_CHARS_MAX { " ..." } else { "" };
             finding
                 .evidence
@@ -65,7 +67,8 @@ pub fn add_changes(snapshot: &ClusterSnapshot, audited: &[AuditedChange], findin
 /// Whether a change, logged by `node`, is about the finding's node, its bucket or token, or its topic.
 fn concerns(finding: &Diagnosis, change: &AuditedChange, node: &str) -> bool {
     let words = |text: &'_ str| text.split([' ', ',', ':', ';', '`']).map(str::to_owned).collect::<Vec<_>>();
-    let (said, mut subjects) = (words(&change.what), words(&finding.what));
+    let said = words(&change.what);
+    let mut subjects = words(&finding.what);
     subjects.extend(finding.relations.bucket.iter().map(ToString::to_string));
     let is_local = change.who.is_none()
         || ["this node", "reload", "install"].iter().any(|text| change.what.contains(text));
@@ -96,7 +99,8 @@ fn concerns(finding: &Diagnosis, change: &AuditedChange, node: &str) -> bool {
 pub(super) fn timeline(snapshot: &ClusterSnapshot, audited: &[AuditedChange]) -> Vec<AuditedChange> {
     let mut changes = Vec::new();
     for (member, report) in snapshot.responding() {
-        let (node, known) = (member.node, changes.len());
+        let node = member.node;
+        let known = changes.len();
         let own = audited.iter().rev().filter(|change| change.node == node);
         changes
             .extend(own.map(|it| AuditedChange { at_ms: snapshot.local_ms(report, it.at_ms), ..it.clone() }));

@@ -43,8 +43,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     };
     let limit_ms = snapshot.criteria.clock_difference_ms / THRESHOLD_DIVISOR;
     for (Member { name, .. }, offset) in offsets {
-        let (ahead_ms, behind_ms) =
-            (offset.min_ms.saturating_sub(max_ms), min_ms.saturating_sub(offset.max_ms));
+        let ahead_ms = offset.min_ms.saturating_sub(max_ms);
+        let behind_ms = min_ms.saturating_sub(offset.max_ms);
         let skew_ms = ahead_ms.max(behind_ms).max(0).unsigned_abs();
         let is_same =
             |known: &Diagnosis| known.code == Check::Clock && known.node.as_deref() == Some(name.as_str());

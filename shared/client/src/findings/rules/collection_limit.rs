@@ -44,7 +44,8 @@ fn report(bucket: &Name, value_max: u64, collections: &[&LargeCollection]) -> Op
         None => (format!("bucket show {bucket}"), "remove entries, or spread them over several keys"),
     };
     let named = collections.iter().take(NAMED_MAX).map(|one| {
-        let (key, bytes) = (String::from_utf8_lossy(one.key.as_bytes()), size(one.bytes));
+        let key = String::from_utf8_lossy(one.key.as_bytes());
+        let bytes = size(one.bytes);
         format!("`{key}`: {} of {} entries, {bytes} of {}", one.entries, one.entries_max, size(one.bytes_max))
     });
     let finding = Diagnosis::new(Severity::Warning, Check::CollectionLimit, what, command);

@@ -57,7 +57,8 @@ fn check_port(
     let working = probes.iter().filter(|probe| probe.failure.is_none());
     let working: Vec<String> = working.map(|probe| snapshot.name_of(probe.node)).collect();
     for (probe, (step, error)) in faults {
-        let (name, (problem, advice)) = (snapshot.name_of(probe.node), describe(*step));
+        let name = snapshot.name_of(probe.node);
+        let (problem, advice) = describe(*step);
         let what = format!("the {label} port of {name} {problem}");
         findings.push(
             Diagnosis::new(Severity::Warning, Check::Gateway, what, format!("node config {name}"))

@@ -8,7 +8,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings
         let name = &node.name;
         for problem in checkup.starts.get(&node.node).into_iter().flat_map(|check| &check.host) {
             let severity = if problem.is_harmful { Severity::Warning } else { Severity::Note };
-            let (what, command) = (format!("{name} {}", problem.what), format!("node show {name}"));
+            let what = format!("{name} {}", problem.what);
+            let command = format!("node show {name}");
             findings.push(
                 Diagnosis::new(severity, Check::HostResources, what, command)
                     .of(name)

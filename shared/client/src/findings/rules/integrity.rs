@@ -6,7 +6,8 @@ use crate::findings::format::{abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
 
 pub(super) fn missing_files(node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (name, path) = (&node.name, node.measured()?.integrity.missing_path.as_ref()?);
+    let name = &node.name;
+    let path = node.measured()?.integrity.missing_path.as_ref()?;
     let what = format!("{name} has lost its data files and is read-only: back up before restarting it");
     let finding = Diagnosis::new(Severity::Critical, Check::Refuses, what, "backup create backups")
         .of(name)
@@ -20,7 +21,8 @@ pub(super) fn missing_files(node: &Member, report: &Observed) -> Option<Diagnosi
 }
 
 pub(super) fn corruption(node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (name, total) = (&node.name, report.counters.damaged_records);
+    let name = &node.name;
+    let total = report.counters.damaged_records;
     if total == 0 {
         return None;
     }

@@ -71,7 +71,8 @@ fn heard_ms(reporter: &Member, of: &Member) -> Option<u64> {
 }
 
 fn cut(snapshot: &ClusterSnapshot, receiver: &Member, sender: &Member, is_mutual: bool) -> Diagnosis {
-    let (from, to) = (&sender.name, &receiver.name);
+    let from = &sender.name;
+    let to = &receiver.name;
     let since_ms = heard_ms(receiver, sender);
     let since = snapshot.since(since_ms);
     let is_black_hole = is_black_hole(receiver, sender);

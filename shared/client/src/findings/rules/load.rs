@@ -41,7 +41,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
 }
 
 fn journals(node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (name, store) = (&node.name, &report.store);
+    let name = &node.name;
+    let store = &report.store;
     (store.compaction.journals > JOURNALS_MAX).then(|| {
         let what = format!("{} journals have accumulated on {name}", store.compaction.journals);
         Diagnosis::new(Severity::Warning, Check::Disk, what, "node list -o wide")
@@ -56,7 +57,8 @@ fn journals(node: &Member, report: &Observed) -> Option<Diagnosis> {
 }
 
 fn disk(criteria: &Criteria, node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (used, free) = (report.store.disk_used_bytes, report.store.disk_free_bytes);
+    let used = report.store.disk_used_bytes;
+    let free = report.store.disk_free_bytes;
     if used == 0 {
         return None;
     }
@@ -91,7 +93,8 @@ fn disk(criteria: &Criteria, node: &Member, report: &Observed) -> Option<Diagnos
         .advise(advice);
     if let Some(trend) = trend {
         let own = trend.own_bytes.clamp(0, trend.lost_bytes).unsigned_abs();
-        let (lost, over) = (size(trend.lost_bytes.unsigned_abs()), time(trend.over_ms));
+        let lost = size(trend.lost_bytes.unsigned_abs());
+        let over = time(trend.over_ms);
         finding = finding
             .with_evidence(format!("usage grew by {lost} in {over}, {} of it by the store", size(own)));
     }
@@ -279,7 +282,8 @@ fn service(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         findings.push(finding.with_evidence(format!("in each of the last {PRESENT_SECONDS} seconds")));
     }
     let objective_ms = snapshot.criteria.objective_ms;
-    let (mut reads, mut writes) = (Histogram::default(), Histogram::default());
+    let mut reads = Histogram::default();
+    let mut writes = Histogram::default();
     for (_, report) in snapshot.responding() {
         reads.absorb(&report.recent.sum.gets.latencies);
         writes.absorb(&report.recent.sum.puts.latencies);
@@ -305,7 +309,8 @@ fn slow_disk(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Op
     let sync_us = |report: &Observed| {
         Some(u32::try_from(report.vitals.as_ref()?.sync_us).unwrap_or(u32::MAX)).filter(|us| *us > 0)
     };
-    let (name, own_us) = (&node.name, sync_us(report)?);
+    let name = &node.name;
+    let own_us = sync_us(report)?;
     let since = snapshot.since(since_ms);
     let what = if own_us >= STALLED_SYNC_US {
         format!(

@@ -91,7 +91,8 @@ mod tests {
     #[test]
     fn a_repeated_warning_is_a_cause_until_it_stops_or_is_explained() {
         let find = |snapshot: &ClusterSnapshot, quiet_ms, is_external| {
-            let (message, first_ms) = ("no vote from node-3: \x1b[2J".into(), NOON_MS - 60_000);
+            let message = "no vote from node-3: \x1b[2J".into();
+            let first_ms = NOON_MS - 60_000;
             let warning = RepeatedWarning {
                 message,
                 is_external,

@@ -28,7 +28,8 @@ impl Link<'_> {
 /// The text is the same in both directions.
 impl fmt::Display for Link<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (from, to) = (&self.from.name, &self.to.name);
+        let from = &self.from.name;
+        let to = &self.to.name;
         write!(f, "{} and {}", from.min(to), from.max(to))
     }
 }

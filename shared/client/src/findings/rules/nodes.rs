@@ -64,7 +64,8 @@ fn cloned_node(snapshot: &ClusterSnapshot, node: &Member) -> Option<Diagnosis> {
 
 /// A reinstalled host has a member's name, but its certificate has a different node id.
 fn name_conflict(snapshot: &ClusterSnapshot, member: &Member) -> Diagnosis {
-    let (name, id) = (&member.name, member.node);
+    let name = &member.name;
+    let id = member.node;
     let what = format!("a pending node has the name of member {name} but a different node id");
     if member.status == Status::Lost {
         let operation = snapshot.operation.as_ref();
@@ -194,7 +195,8 @@ fn check_report(snapshot: &ClusterSnapshot, node: &Member, report: &Observed, fi
 }
 
 fn rejected_writes(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (name, why) = (&node.name, report.store.refuses_writes.as_ref()?);
+    let name = &node.name;
+    let why = report.store.refuses_writes.as_ref()?;
     let since_ms = report.began_ms(EpisodeKind::RefusedWrites);
     let what = format!("{name} is rejecting writes{}", snapshot.since(since_ms));
     let finding = |what| {
@@ -224,7 +226,8 @@ fn rejected_writes(snapshot: &ClusterSnapshot, node: &Member, report: &Observed)
 }
 
 fn rebuilding(node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (name, lacking) = (&node.name, report.lacking.len() as u64);
+    let name = &node.name;
+    let lacking = report.lacking.len() as u64;
     let loss = node.background.machine.as_ref().and_then(|machine| machine.loss);
     let owned = u64::from(report.partitions_owned).max(lacking);
     let percent = ((owned - lacking) * 100).checked_div(owned).filter(|_| lacking > 0)?;
@@ -237,7 +240,8 @@ fn rebuilding(node: &Member, report: &Observed) -> Option<Diagnosis> {
 }
 
 fn cpu_starved(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Option<Diagnosis> {
-    let (name, late_ms) = (&node.name, report.recent.sum.late_us / 1000);
+    let name = &node.name;
+    let late_ms = report.recent.sum.late_us / 1000;
     let stalls = report.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
     let is_often =
         stalls.filter(|episode| snapshot.now_ms.saturating_sub(episode.from_ms) < 30_000).count() > 2;

@@ -100,14 +100,16 @@ fn explains(finding: &Diagnosis, node: &str) -> bool {
 }
 
 fn finding(snapshot: &ClusterSnapshot, node: &Member, verdict: &Outlier, observers: &str) -> Diagnosis {
-    let (name, Outlier { delay_ms, usual_ms, .. }) = (&node.name, verdict);
+    let name = &node.name;
+    let Outlier { delay_ms, usual_ms, .. } = verdict;
     let (subject, advice) = if verdict.is_disk {
         (format!("the store of {name}"), "check its disk, and what else uses it")
     } else {
         (name.to_string(), "check its network, and its host for CPU limits, swapping and VM pauses")
     };
     let what = format!("{subject} is slow: it responds in up to {delay_ms}ms, its peers in {usual_ms}ms");
-    let (late, since) = (time(verdict.late_ms), time(verdict.since_ms));
+    let late = time(verdict.late_ms);
+    let since = time(verdict.since_ms);
     Diagnosis::new(Severity::Warning, Check::SlowReplica, what, format!("node show {name}"))
         .of(name)
         .with_evidence(format!("late for {late} of the last {since}; {observers} route around it"))
@@ -128,9 +130,13 @@ mod tests {
 
     /// The first nodes report that node-4 pauses for 0.6 s in every 2 s, unless `change` says otherwise.
     fn reported_by(observers: usize, change: fn(&mut Outlier)) -> ClusterSnapshot {
-        let (mut snapshot, mut verdict) = (healthy(), Outlier::default());
-        (verdict.since_ms, verdict.late_ms, verdict.last_late_ms) = (20_000, 4_000, 1_400);
-        (verdict.delay_ms, verdict.usual_ms) = (600, 2);
+        let mut snapshot = healthy();
+        let mut verdict = Outlier::default();
+        verdict.since_ms = 20_000;
+        verdict.late_ms = 4_000;
+        verdict.last_late_ms = 1_400;
+        verdict.delay_ms = 600;
+        verdict.usual_ms = 2;
         change(&mut verdict);
         for observer in 1..=observers {
             let peers = &mut report_mut(&mut snapshot, observer).peers;
@@ -144,7 +150,11 @@ mod tests {
         let pausing = only(&reported_by(2, |_| ()), "slow-replica");
         assert_eq!(pausing.what, "node-4 is slow: it responds in up to 600ms, its peers in 2ms");
         assert_eq!(pausing.evidence, ["late for 4s of the last 20s; node-1, node-2 route around it"]);
-        let far = reported_by(3, |it| (it.delay_ms, it.late_ms, it.usual_ms) = (200, 9_000, 56));
+        let far = reported_by(3, |it| {
+            it.delay_ms = 200;
+            it.late_ms = 9_000;
+            it.usual_ms = 56;
+        });
         assert_eq!(only(&far, "slow-replica").node.as_deref(), Some("node-4"));
         assert!(only(&reported_by(3, |it| it.is_disk = true), "slow-replica").advice.contains("disk"));
     }

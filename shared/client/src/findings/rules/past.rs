@@ -28,8 +28,10 @@ fn recent<'a>(
 }
 
 fn resolved_episode(snapshot: &ClusterSnapshot, node: &Member, episode: &Episode) -> Option<Diagnosis> {
-    let (name, until_ms) = (&node.name, episode.until_ms?);
-    let (from, until) = (snapshot.clock_time(episode.from_ms), snapshot.clock_time(until_ms));
+    let name = &node.name;
+    let until_ms = episode.until_ms?;
+    let from = snapshot.clock_time(episode.from_ms);
+    let until = snapshot.clock_time(until_ms);
     let (code, what) = match episode.kind {
         EpisodeKind::Standstill => (Check::Late, format!("{name} stalled from {from} to {until}")),
         EpisodeKind::Refill(loss) => {
@@ -85,7 +87,8 @@ fn outage(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Optio
     if has_stalled || seen.len() * 2 <= snapshot.links_to(node).count() {
         return None;
     }
-    let (from, until) = (snapshot.clock_time(from_ms), snapshot.clock_time(until_ms));
+    let from = snapshot.clock_time(from_ms);
+    let until = snapshot.clock_time(until_ms);
     let what = format!("{} was cut off from its peers from {from} to {until}", node.name);
     Some(resolved(node, Check::CutOff, what, from_ms, until_ms))
 }

@@ -22,7 +22,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
 
 /// One finding for all these links. It is about a node if that is an end of each.
 fn finding(check: Check, links: &[Link<'_>], what: impl Fn(String) -> String) -> Option<Diagnosis> {
-    let (first, pairs) = (links.first()?, distinct_pairs(links));
+    let first = links.first()?;
+    let pairs = distinct_pairs(links);
     let common = [first.from, first.to]
         .into_iter()
         .find(|node| pairs.len() > 1 && links.iter().all(|link| link.touches(node)));
@@ -73,7 +74,8 @@ fn congestion(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     let worst = delay(links.first()?);
     let lines = links.iter().take(LINKS_SHOWN).map(|link| {
         let Link { from, to, state } = link;
-        let (full, rate) = (queue(link).full_seconds, state.sent_bytes_per_second / 1_000);
+        let full = queue(link).full_seconds;
+        let rate = state.sent_bytes_per_second / 1_000;
         let loss = state.recent.percent();
         format!("{} to {}: full for {full} of 30s, at {rate} kB/s and {loss:.1}% loss", from.name, to.name)
     });
@@ -102,7 +104,9 @@ fn loss(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     let lines = links.iter().take(LINKS_SHOWN).map(|Link { from, to, state }| {
         let rtt = state.rtt_us.and_then(|us| u32::try_from(us).ok());
         let rtt = rtt.map_or_else(String::new, |us| format!(", round trip {}", ms(us)));
-        let (lost, sent, seconds) = (state.recent.lost, state.recent.sent, state.recent.seconds);
+        let lost = state.recent.lost;
+        let sent = state.recent.sent;
+        let seconds = state.recent.seconds;
         format!("{} to {}: {lost} of {sent} packets lost in {seconds}s{rtt}", from.name, to.name)
     });
     let finding =

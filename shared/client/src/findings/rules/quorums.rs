@@ -75,7 +75,8 @@ fn needed(snapshot: &ClusterSnapshot, partition: &PartitionHealth, demand: Deman
 
 /// For each missing node, the number of partitions that would regain quorum if it returned.
 pub(super) fn regained(snapshot: &ClusterSnapshot) -> BTreeMap<NodeId, u64> {
-    let (demand, mut regained) = (snapshot.demand(), BTreeMap::new());
+    let demand = snapshot.demand();
+    let mut regained = BTreeMap::new();
     let sites = snapshot.sites();
     for partition in snapshot.partitions(demand).iter().filter(|partition| partition.is_unavailable()) {
         let partition = &sites.weakest(partition);
@@ -292,7 +293,9 @@ mod tests {
     fn bucket_is_checked_with_its_own_quorums() {
         let mut snapshot = healthy();
         let mut whole = Bucket::plain("whole".parse().unwrap());
-        (whole.r, whole.w, whole.strict) = (Some(3), Some(1), Some(true));
+        whole.r = Some(3);
+        whole.w = Some(1);
+        whole.strict = Some(true);
         snapshot.buckets.push(whole);
         assert!(none(&snapshot, "no-quorum"));
         kill_node(&mut snapshot, 3);

@@ -50,7 +50,8 @@ fn mixed(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
 }
 
 fn too_low(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
-    let (n, nodes) = (u64::from(snapshot.quorum.n()), snapshot.nodes.len() as u64);
+    let n = u64::from(snapshot.quorum.n());
+    let nodes = snapshot.nodes.len() as u64;
     let least = snapshot.criteria.replicas_least;
     let running = snapshot.operation.as_ref().zip(snapshot.replication.as_ref());
     let running = running.and_then(|(operation, report)| report.operations.get(&operation.id));

@@ -77,8 +77,8 @@ impl<'a> Errors<'a> {
 
 /// Must run after the checks that can explain errors.
 pub(super) fn errors(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
-    let (mut explained, mut classes) =
-        (BTreeMap::<usize, Errors<'_>>::new(), BTreeMap::<Class, Errors<'_>>::new());
+    let mut explained = BTreeMap::<usize, Errors<'_>>::new();
+    let mut classes = BTreeMap::<Class, Errors<'_>>::new();
     for (node, report) in snapshot.clients() {
         let current =
             report.errors.iter().filter(|errors| snapshot.is_current(report, errors.recent, errors.last_ms));
@@ -154,7 +154,9 @@ pub(super) fn in_bucket(bucket: Option<&Name>) -> String {
 
 fn report(snapshot: &ClusterSnapshot, class: Class, errors: &Errors<'_>) -> Option<Diagnosis> {
     let (node, top) = errors.top()?;
-    let (client, bucket, total) = (&top.client, in_bucket(top.bucket.as_ref()), errors.total());
+    let client = &top.client;
+    let bucket = in_bucket(top.bucket.as_ref());
+    let total = errors.total();
     let (check, cause, advice) = match class {
         Class::Unauthenticated => (
             Check::RejectedTokens,

@@ -53,7 +53,8 @@ pub fn excuse_restart(snapshot: &ClusterSnapshot, findings: &mut [Diagnosis]) {
 
 /// Whether it was shut down cleanly just now, or has just returned from that.
 fn is_restarting(snapshot: &ClusterSnapshot, node: &Member) -> bool {
-    let (known, limit_ms) = (&node.background, ABSENCE_MAX_MS.min(snapshot.criteria.recent_ms));
+    let known = &node.background;
+    let limit_ms = ABSENCE_MAX_MS.min(snapshot.criteria.recent_ms);
     let has_stopped =
         known.machine.as_ref().is_some_and(|machine| machine.last_words == Some(LastWords::Stopped));
     let is_brief = known.heard_ms.is_none_or(|heard_ms| snapshot.now_ms.saturating_sub(heard_ms) < limit_ms);

@@ -39,7 +39,8 @@ pub(super) fn check(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     let (here, elsewhere): (BTreeSet<_>, _) = keys()
         .map(|(conflict, name, _)| (name, conflict.key.as_bytes()))
         .partition(|(name, _)| *name == bucket);
-    let (key, siblings) = (String::from_utf8_lossy(worst.key.as_bytes()), worst.note.siblings);
+    let key = String::from_utf8_lossy(worst.key.as_bytes());
+    let siblings = worst.note.siblings;
     let (severity, effect) = if siblings >= limit {
         (Severity::Critical, ": writes without a context are rejected")
     } else {

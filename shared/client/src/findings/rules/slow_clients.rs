@@ -92,8 +92,9 @@ impl Slowest<'_> {
 
     fn describe(&self, finding: &mut Diagnosis) {
         let Self { client, node, slow, .. } = self;
-        let (bucket, all, window) =
-            (in_bucket(client.bucket.as_ref()), client.latency.count(), time(self.window_ms));
+        let bucket = in_bucket(client.bucket.as_ref());
+        let all = client.latency.count();
+        let window = time(self.window_ms);
         finding.what = format!("{}; most affected: {}{bucket} on {node}", finding.what, client.id);
         finding.evidence.push(format!("{slow} of its {all} requests in {window} were too slow"));
         "slowlog --since 5m".clone_into(&mut finding.command);

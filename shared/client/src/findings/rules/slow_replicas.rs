@@ -88,7 +88,8 @@ fn exceeded(
     replica: &Median,
     all: &[Median],
 ) -> Option<u32> {
-    let (criteria, us) = (&snapshot.criteria, u64::from(replica.us));
+    let criteria = &snapshot.criteria;
+    let us = u64::from(replica.us);
     let is_measured = |median: &&Median| median.responses >= criteria.slow_answers_least;
     if !is_measured(&replica) || us < criteria.slow_least_ms.saturating_mul(1000).max(replica.jitter_us) {
         return None;

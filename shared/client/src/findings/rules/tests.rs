@@ -127,7 +127,8 @@ fn shop(port: Port) -> ClientId {
 fn on_node_2(snapshot: ClusterSnapshot, edit: impl Fn(&mut ClientsReport)) -> Vec<Diagnosis> {
     diagnose(snapshot, |node, observed| {
         let mut report = ClientsReport::default();
-        (report.now_ms, report.recent_ms) = (NOON_MS, MINUTE_MS);
+        report.now_ms = NOON_MS;
+        report.recent_ms = MINUTE_MS;
         if node == 2 {
             edit(&mut report);
         }
@@ -137,8 +138,11 @@ fn on_node_2(snapshot: ClusterSnapshot, edit: impl Fn(&mut ClientsReport)) -> Ve
 
 fn failing(snapshot: ClusterSnapshot, port: Port, code: &str, recent: u64) -> Vec<Diagnosis> {
     let mut errors = ClientErrors::default();
-    (errors.client, errors.code, errors.bucket) = (shop(port), code.into(), "carts".parse().ok());
-    (errors.recent, errors.last_ms) = (recent, NOON_MS);
+    errors.client = shop(port);
+    errors.code = code.into();
+    errors.bucket = "carts".parse().ok();
+    errors.recent = recent;
+    errors.last_ms = NOON_MS;
     on_node_2(snapshot, |report| report.errors.push(errors.clone()))
 }
 
@@ -167,10 +171,14 @@ fn every_error_is_reported_unless_a_related_finding_explains_it() {
 #[test]
 fn overload_is_reported_although_the_native_client_retries() {
     for (busy, severity) in [(20, Severity::Note), (150, Severity::Warning)] {
-        let (mut client, mut errors) = (ClientStats::default(), ClientErrors::default());
-        (client.id, client.recent.requests) = (shop(Port::Quic), 10_000);
-        (errors.client, errors.code, errors.recent, errors.last_ms) =
-            (shop(Port::Quic), "busy".into(), busy, NOON_MS);
+        let mut client = ClientStats::default();
+        let mut errors = ClientErrors::default();
+        client.id = shop(Port::Quic);
+        client.recent.requests = 10_000;
+        errors.client = shop(Port::Quic);
+        errors.code = "busy".into();
+        errors.recent = busy;
+        errors.last_ms = NOON_MS;
         let found = on_node_2(healthy(), |report| {
             report.clients.push(client.clone());
             report.errors.push(errors.clone());
@@ -183,7 +191,8 @@ fn overload_is_reported_although_the_native_client_retries() {
 fn a_hot_key_is_the_cause_of_overload_but_not_of_other_errors() {
     let mut snapshot = healthy();
     let sum = &mut report_mut(&mut snapshot, 1).recent.sum;
-    (sum.seconds, sum.gets.done) = (10, 10_000);
+    sum.seconds = 10;
+    sum.gets.done = 10_000;
     sum.ranges = vec![RangeSample { range: 0, gets: 10_000, puts: 0, read_bytes: 0, written_bytes: 0 }];
     sum.hottest = vec![HotKey {
         bucket: BucketId(1),
@@ -204,7 +213,9 @@ fn a_hot_key_is_the_cause_of_overload_but_not_of_other_errors() {
 fn a_slow_client_with_little_traffic_is_named_and_one_stall_is_not() {
     let with = |fast, slow_us| {
         let mut client = ClientStats::default();
-        (client.id, client.last_ms, client.bucket) = (shop(Port::Redis), NOON_MS, "carts".parse().ok());
+        client.id = shop(Port::Redis);
+        client.last_ms = NOON_MS;
+        client.bucket = "carts".parse().ok();
         client.latency = Histogram::new(vec![(1_000, fast), (slow_us, 30)]).unwrap();
         on_node_2(healthy(), |report| report.clients.push(client.clone()))
     };

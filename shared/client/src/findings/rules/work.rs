@@ -59,7 +59,8 @@ fn operation(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
                 .with_evidence(done(operation)),
         );
     } else {
-        let (id, permille) = (operation.id, operation.progress_permille().unwrap_or(0));
+        let id = operation.id;
+        let permille = operation.progress_permille().unwrap_or(0);
         let state =
             if operation.state == OperationState::Cancelling { "is being cancelled" } else { "is running" };
         let replicas = snapshot.replication.as_ref().and_then(|report| report.operations.get(&id));

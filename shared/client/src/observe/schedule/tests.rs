@@ -12,7 +12,8 @@ fn address(port: u16) -> SocketAddr {
 
 fn page(resolution: Resolution, reached: u64, has_more: bool) -> Report {
     let samples = vec![Packed::new(&Sample { sequence: reached, seconds: 1, ..Sample::default() })];
-    let (node, boot) = (NodeId(1), Boot(1));
+    let node = NodeId(1);
+    let boot = Boot(1);
     Report::Telemetry(Box::new(Page {
         node,
         boot,
@@ -63,7 +64,8 @@ fn details(schedule: &mut Schedule, second: u64, collector: &Collector, focus: F
 
 #[test]
 fn first_poll_queries_all_nodes() {
-    let (mut schedule, seeds) = (Schedule::default(), Collector::new(&[address(1), address(2)]));
+    let mut schedule = Schedule::default();
+    let seeds = Collector::new(&[address(1), address(2)]);
     let own = [1, 2].map(|node| [(node, Topic::Seconds), (node, Topic::Status)]);
     let common = [Topic::Map, Topic::Cluster].map(|topic| [(1, topic), (2, topic)]);
     assert_eq!(topics(&due(&mut schedule, 1_000, &seeds)), [own.concat(), common.concat()].concat());
@@ -75,7 +77,8 @@ fn first_poll_queries_all_nodes() {
 #[test]
 fn backfills_history_after_latest_samples() {
     use Resolution::{Second, Ten};
-    let (mut schedule, collector) = (Schedule::default(), cluster(1));
+    let mut schedule = Schedule::default();
+    let collector = cluster(1);
     let after =
         |resolution, sequence| Some(telemetry(resolution, Start::After(Cursor { boot: Boot(1), sequence })));
     due(&mut schedule, 0, &collector);
@@ -109,7 +112,8 @@ fn backfills_history_after_latest_samples() {
 
 #[test]
 fn full_audit_page_skips_the_interval() {
-    let (mut schedule, collector) = (Schedule::default(), cluster(1));
+    let mut schedule = Schedule::default();
+    let collector = cluster(1);
     schedule.on_response(address(1), Topic::Seconds, &[page(Resolution::Second, 99, false)]);
     let asked = [1..=200, 201..=201, 202..=202].map(|sequences| {
         let asked = query(&due(&mut schedule, 1, &collector), Topic::Audit);
@@ -123,7 +127,9 @@ fn full_audit_page_skips_the_interval() {
 
 #[test]
 fn cluster_view_is_polled_round_robin() {
-    let (mut schedule, collector, mut asked) = (Schedule::default(), cluster(2), Vec::new());
+    let mut schedule = Schedule::default();
+    let collector = cluster(2);
+    let mut asked = Vec::new();
     for tick in 0..4 {
         let due = topics(&due(&mut schedule, tick * 2_000, &collector));
         asked.extend(due.iter().filter(|(_, topic)| *topic == Topic::Cluster).map(|(port, _)| *port));
@@ -134,7 +140,8 @@ fn cluster_view_is_polled_round_robin() {
 
 #[test]
 fn a_large_cluster_is_polled_at_four_nodes_a_second_and_usage_avoids_old_nodes() {
-    let (mut schedule, collector) = (Schedule::default(), cluster(100));
+    let mut schedule = Schedule::default();
+    let collector = cluster(100);
     let asked = (0..100).flat_map(|second| details(&mut schedule, second, &collector, Focus::default()));
     let (usage, nodes): (Vec<_>, Vec<_>) =
         asked.partition(|request| request.queries.contains(&Query::BucketUsage));
@@ -144,7 +151,8 @@ fn a_large_cluster_is_polled_at_four_nodes_a_second_and_usage_avoids_old_nodes()
 
 #[test]
 fn opening_the_slow_log_fetches_all_of_it_once() {
-    let (mut schedule, collector) = (Schedule::default(), cluster(1));
+    let mut schedule = Schedule::default();
+    let collector = cluster(1);
     let asked = [(0, false), (2, false), (3, true), (5, true)].map(|(second, slow_log)| {
         let due = details(&mut schedule, second, &collector, Focus { slow_log, ..Focus::default() });
         let Query::SlowLog(query) = &due[0].queries[0] else { panic!("{due:?}") };
@@ -155,11 +163,13 @@ fn opening_the_slow_log_fetches_all_of_it_once() {
 
 #[test]
 fn conflicts_are_polled_closely_only_in_focus_and_only_where_there_are_any() {
-    let (mut collector, mut status) = (cluster(2), NodeReport::default());
+    let mut collector = cluster(2);
+    let mut status = NodeReport::default();
     status.store.conflicts = 1;
     collector.record(1_000_000, address(1), &Report::Status(status.into()));
     let pages = [false, true].map(|conflicts| {
-        let (mut schedule, focus) = (Schedule::default(), Focus { conflicts, ..Focus::default() });
+        let mut schedule = Schedule::default();
+        let focus = Focus { conflicts, ..Focus::default() };
         let asked = (0..20).flat_map(|second| details(&mut schedule, second, &collector, focus));
         asked.filter(|request| request.topic == Topic::Conflicts).count()
     });

@@ -38,7 +38,8 @@ impl Dispatcher {
         }
         let request = Request::new(RequestId(0), 0, 0, PROBE);
         let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
-        let (detector, settings) = (Arc::clone(&self.detector), self.settings.clone());
+        let detector = Arc::clone(&self.detector);
+        let settings = self.settings.clone();
         tokio::spawn(async move {
             let mut probe = pin!(async {
                 if matches!(timeout_at(deadline, probe).await, Ok(Ok(_))) && ends_suspicion {
@@ -85,7 +86,8 @@ impl CallState<'_> {
         let ([first], []) = (self.open_attempts.as_slice(), self.failed_attempts.as_slice()) else {
             return None;
         };
-        let (dispatcher, now) = (self.dispatcher, Instant::now());
+        let dispatcher = self.dispatcher;
+        let now = Instant::now();
         let late_after = dispatcher.late_after();
         // All requests that wait for an outlier may leave it, however many they are.
         let outlier_until = |node| dispatcher.detector.outlier_until(node, now);
@@ -112,8 +114,10 @@ impl CallState<'_> {
     /// Judges the node that succeeded with a request sent at this time, and the nodes that it overtook.
     pub(super) fn judge(&mut self, winner: SocketAddr, sent_at: Instant) {
         let Some(latencies) = self.dispatcher.latencies(&self.call.verb) else { return };
-        let (Dispatcher { detector, settings, .. }, now) = (self.dispatcher, Instant::now());
-        let (took, late_after) = (now - sent_at, self.dispatcher.late_after());
+        let Dispatcher { detector, settings, .. } = self.dispatcher;
+        let now = Instant::now();
+        let took = now - sent_at;
+        let late_after = self.dispatcher.late_after();
         // A node that forwards to an outlier is slow through no fault of its own.
         if let Some(limit) = latencies.add(winner, took, late_after, now)
             && !detector.has_outlier_besides(winner, now)
@@ -142,7 +146,8 @@ impl CallState<'_> {
 
     /// A read is hedged long before it is late. It stays open, to tell a hiccup from a fault, and its node is avoided meanwhile.
     fn watch(&self, attempt: InFlight, late_at: Instant, limit: Duration) {
-        let (detector, settings) = (Arc::clone(&self.dispatcher.detector), self.dispatcher.settings.clone());
+        let detector = Arc::clone(&self.dispatcher.detector);
+        let settings = self.dispatcher.settings.clone();
         let node = attempt.candidate.address;
         if !detector.suspects(node) && !detector.avoids(node, Instant::now()) {
             detector.deprioritise(node, late_at + NOISE);

@@ -88,7 +88,8 @@ fn outage(
     mut parts: Vec<Diagnosis>,
 ) -> Diagnosis {
     let since_ms = main.last_heard_ms(side);
-    let (since, service) = (snapshot.since(since_ms), Service::on(snapshot, main));
+    let since = snapshot.since(since_ms);
+    let service = Service::on(snapshot, main);
     let has_ended = side.nodes.iter().all(|node| last_words(node).is_some());
     let mut finding = if side.responds() {
         let unlisted = side.nodes.iter().filter(|node| {

@@ -24,7 +24,8 @@ struct Sites {
 impl Sites {
     /// Partitions have three consecutive nodes, so zones must alternate in `layout`.
     fn new(layout: &'static str) -> Self {
-        let (mut snapshot, size) = (sample::healthy(), layout.len() as u64);
+        let mut snapshot = sample::healthy();
+        let size = layout.len() as u64;
         let template = snapshot.nodes[0].clone();
         let node = |number| {
             let mut node = Member { node: NodeId(number), name: sample::name(number), ..template.clone() };
@@ -79,7 +80,10 @@ impl Sites {
             for number in self.numbers(here) {
                 let peers = report_mut(&mut self.snapshot, number).peers.iter_mut();
                 let cut = peers.filter(|peer| there.contains(&usize::try_from(peer.node.0).unwrap()));
-                cut.for_each(|peer| (peer.liveness, peer.hints) = (Liveness::Down, 10));
+                cut.for_each(|peer| {
+                    peer.liveness = Liveness::Down;
+                    peer.hints = 10;
+                });
             }
         }
         self
@@ -278,7 +282,8 @@ fn a_site_that_stays_behind_is_one_finding() {
     let mut sites = Sites::with_local_quorums();
     for (age_ms, expected) in [(2_000, 0), (600_000, 1)] {
         for link in &mut report_mut(&mut sites.snapshot, 1).peers[2..] {
-            (link.hints, link.hinted_ms) = (5, age_ms);
+            link.hints = 5;
+            link.hinted_ms = age_ms;
         }
         assert_eq!(sites.findings().len(), expected);
     }
