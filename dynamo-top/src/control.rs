@@ -42,8 +42,12 @@ pub enum Effect {
 
 impl Ui {
     fn show(&mut self, pane: Pane) {
-        (self.pane, self.line, self.row) = (pane, 0, None);
-        (self.parent, self.listing_sort, self.scope) = (None, None, Scope::default());
+        self.pane = pane;
+        self.line = 0;
+        self.row = None;
+        self.parent = None;
+        self.listing_sort = None;
+        self.scope = Scope::default();
     }
 
     /// Opens the details of what is selected. Where there are none, it zooms.
@@ -73,14 +77,16 @@ impl Ui {
         };
         let parent = (self.pane, self.line, self.listing_sort);
         self.show(detail);
-        (self.parent, self.scope) = (Some(parent), scope);
+        self.parent = Some(parent);
+        self.scope = scope;
     }
 
     /// Returns to the pane from which this one was opened, or else to the overview.
     fn close(&mut self) {
         let (pane, line, sort) = self.parent.unwrap_or_default();
         self.show(pane);
-        (self.line, self.listing_sort) = (line, sort);
+        self.line = line;
+        self.listing_sort = sort;
     }
 
     fn sort_mut(&mut self) -> &mut Option<Sort> {
@@ -215,7 +221,10 @@ impl Ui {
 
     fn act(&mut self, action: Action, model: &Model) {
         match action {
-            Action::Help => (self.shows_help, self.help_scroll) = (!self.shows_help, 0),
+            Action::Help => {
+                self.shows_help = !self.shows_help;
+                self.help_scroll = 0;
+            }
             Action::Show(pane) => self.show(pane),
             Action::NextPane => self.cycle_focus(true),
             Action::PreviousPane => self.cycle_focus(false),
@@ -360,7 +369,10 @@ impl App {
             self.ui.prompt = None;
         }
         match (kind, outcome) {
-            (PromptKind::Filter, Outcome::Changed(text)) => (self.ui.filter, self.ui.line) = (text, 0),
+            (PromptKind::Filter, Outcome::Changed(text)) => {
+                self.ui.filter = text;
+                self.ui.line = 0;
+            }
             (PromptKind::Filter, Outcome::Submitted(text)) => self.ui.filter = text,
             (PromptKind::Filter, Outcome::Cancelled) => self.ui.filter.clear(),
             (PromptKind::Time, Outcome::Submitted(text)) => return self.go_to(&text),
@@ -390,7 +402,8 @@ impl App {
         if text.is_empty() || newest_ms == 0 {
             return None;
         }
-        let (allows_future, zone) = (self.settings.is_replay, &self.settings.zone);
+        let allows_future = self.settings.is_replay;
+        let zone = &self.settings.zone;
         let known = TimeBounds { oldest_ms: self.clock.oldest_ms(), newest_ms, allows_future };
         let Some(to_ms) = time_input::parse(text, known, zone) else {
             self.ui.message = Some(format!("invalid time `{text}`; try {}", time_input::EXAMPLES));

@@ -54,7 +54,8 @@ impl Player {
     pub fn seek(&mut self, to_ms: u64) {
         if let Some(next_ms) = self.replay.next_ms().filter(|_| to_ms > self.now_ms()) {
             let to_ms = if next_ms > to_ms { next_ms.saturating_add(PRELOAD_MS) } else { to_ms };
-            (self.began_ms, self.started) = (to_ms.max(self.due_ms()), Instant::now());
+            self.began_ms = to_ms.max(self.due_ms());
+            self.started = Instant::now();
         }
     }
 

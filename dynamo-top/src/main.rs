@@ -167,9 +167,11 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
         None => cli.demo.map(Demo::open).transpose()?,
     };
     if let Some(replay) = recording {
-        let (name, viewpoint) = (replay.header().profile.clone(), replay.header().viewpoint());
+        let name = replay.header().profile.clone();
+        let viewpoint = replay.header().viewpoint();
         let input = Input::Replay(Box::new(Player::new(replay, cli.speed.unwrap_or(1.0))));
-        let (ctl, thresholds) = ("dynamo-ctl".to_owned(), Criteria::default());
+        let ctl = "dynamo-ctl".to_owned();
+        let thresholds = Criteria::default();
         return Ok(Origin { input, ctl, thresholds, viewpoint, name, addresses: Vec::new() });
     }
     let profiles = Profiles::load(cli.config.as_deref()).map_err(ClientError::from)?;

@@ -146,7 +146,8 @@ impl Dashboard {
     fn draw(&mut self, screen: &mut Screen) -> io::Result<LastFrame> {
         self.app.update(Event::Tick { now_ms: self.input.now_ms() });
         let mut drawn = None;
-        let (app, keymap) = (&self.app, &self.keymap);
+        let app = &self.app;
+        let keymap = &self.keymap;
         screen.draw(|frame| {
             let area = frame.area();
             let model = Model::for_screen(app, view::columns(area.width));

@@ -74,7 +74,9 @@ pub fn with_unit(millis: String) -> String {
 /// A duration with at most two units: `12s`, `3m12s`, `2h05m`, `4d03h`.
 pub fn duration(duration_ms: u64) -> String {
     let seconds = duration_ms / 1_000;
-    let (minutes, hours, days) = (seconds / 60, seconds / 3_600, seconds / 86_400);
+    let minutes = seconds / 60;
+    let hours = seconds / 3_600;
+    let days = seconds / 86_400;
     match seconds {
         0..60 => format!("{seconds}s"),
         60..3_600 => format!("{minutes}m{:02}s", seconds % 60),

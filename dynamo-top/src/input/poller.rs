@@ -108,10 +108,12 @@ impl Poller {
             return;
         }
         // Dropping the set aborts its task.
-        (self.lookup, self.lookup_task) = (None, JoinSet::new());
+        self.lookup = None;
+        self.lookup_task = JoinSet::new();
         let up = targets.collector.up(self.now_ms());
         let (Some(lookup), Some(&from)) = (targets.lookup.clone(), up.first()) else { return };
-        let (observer, mut profile) = (self.nodes.observer.clone(), self.profile.clone());
+        let observer = self.nodes.observer.clone();
+        let mut profile = self.profile.clone();
         // The profile's own addresses may be down.
         profile.addresses = up.iter().map(ToString::to_string).collect();
         self.lookup = Some(lookup.clone());

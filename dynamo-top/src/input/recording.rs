@@ -142,7 +142,8 @@ impl Header {
 pub fn write(response: &Response) -> String {
     let Response { at_ms, from, answer, scan, versions: _ } = response;
     let reports = answer.as_ref().map(|reports| STANDARD.encode(wire::encode(reports)).into());
-    let (silent, reports) = (answer.as_ref().err().cloned(), reports.unwrap_or_default());
+    let silent = answer.as_ref().err().cloned();
+    let reports = reports.unwrap_or_default();
     let scan = scan.as_ref().map(|scan| STANDARD.encode(wire::encode(scan)));
     json(&Line { at_ms: *at_ms, from: *from, seen: "".into(), silent, reports, scan })
 }

@@ -75,7 +75,8 @@ impl Buckets {
 }
 
 fn row(bucket: &BucketUsage) -> BucketRow {
-    let (usage, quota) = (bucket.usage, bucket.options.quota);
+    let usage = bucket.usage;
+    let quota = bucket.options.quota;
     let limits = [(usage.keys, quota.keys), (usage.bytes, quota.bytes)].into_iter();
     BucketRow {
         id: bucket.id,
@@ -92,7 +93,8 @@ fn row(bucket: &BucketUsage) -> BucketRow {
 impl LargestKeys {
     /// For the selected bucket. A scan describes the time at which it ran, whatever time is displayed.
     pub fn of(scene: &Scene<'_>) -> Self {
-        let (state, scope) = (&scene.app.state, scene.app.ui.scope);
+        let state = &scene.app.state;
+        let scope = scene.app.ui.scope;
         let name = |id: BucketId| {
             let bucket = state.latest.map.as_ref().and_then(|map| map.buckets.get(&id));
             bucket.map_or_else(|| id.to_string(), |bucket| bucket.name.to_string())

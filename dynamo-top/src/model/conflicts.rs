@@ -98,7 +98,8 @@ impl ConflictDetail {
         if let Some((at_ms, read)) = &scene.app.state.reports.versions
             && read.key == *selected
         {
-            (detail.at_ms, detail.error) = (Some(*at_ms), read.result.as_ref().err().cloned());
+            detail.at_ms = Some(*at_ms);
+            detail.error = read.result.as_ref().err().cloned();
             let is_live =
                 |version: &&Version| version.expires_ms.is_none_or(|expires_ms| expires_ms > *at_ms);
             let versions = read.result.iter().flatten().filter(is_live);

@@ -168,7 +168,8 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
         }
     }
     by_node.retain(|_, (per_s, decided)| *per_s > 0.0 || *decided > 0);
-    let (nodes, all) = (by_node.len(), by_node.values().map(|(_, decided)| decided).sum());
+    let nodes = by_node.len();
+    let all = by_node.values().map(|(_, decided)| decided).sum();
     let mut replicas: Vec<(u64, Replica)> = by_node
         .into_iter()
         .map(|(node, (answers_per_s, decided))| {

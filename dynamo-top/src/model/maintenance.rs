@@ -126,7 +126,8 @@ fn hints(scene: &Scene<'_>) -> Vec<HintRow> {
     let mut rows = Vec::new();
     for (keeper, sample) in &scene.moment.samples {
         for other in sample.state.iter().flat_map(|state| &state.noted).filter(|other| other.hints > 0) {
-            let (keeper, owner) = (scene.name(*keeper), scene.name(other.node));
+            let keeper = scene.name(*keeper);
+            let owner = scene.name(other.node);
             rows.push(HintRow { keeper, owner, hints: other.hints, age_ms: other.hints_ms });
         }
     }

@@ -54,8 +54,8 @@ fn row(
     coordinator: NodeId,
     nodes: &[(NodeId, String)],
 ) -> Vec<Option<Cell>> {
-    let (sample, responses) =
-        (scene.moment.samples.get(&coordinator), scene.moment.responses.get(&coordinator));
+    let sample = scene.moment.samples.get(&coordinator);
+    let responses = scene.moment.responses.get(&coordinator);
     let Some((sample, responses)) = sample.zip(responses) else { return vec![None; nodes.len()] };
     let decided: u64 = responses.tallies().iter().map(|(_, tallies)| kind.of(tallies).decided).sum();
     let cell = |(replica, _): &(NodeId, String)| {

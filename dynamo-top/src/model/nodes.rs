@@ -176,12 +176,14 @@ impl ReplicaLoad {
     /// The highest response rate divided by the mean of its site, since load cannot move between sites. Only live
     /// members count, since others serve nothing.
     fn skew(&self, scene: &Scene<'_>) -> Option<f64> {
-        let (sites, mut by_site) = (scene.sites(), BTreeMap::<_, Vec<f64>>::new());
+        let sites = scene.sites();
+        let mut by_site = BTreeMap::<_, Vec<f64>>::new();
         for node in scene.members().filter(|node| scene.is_live(*node)) {
             by_site.entry(sites.of(node)).or_default().push(self.answers.get(&node).copied().unwrap_or(0.0));
         }
         let skews = by_site.into_values().filter_map(|answers| {
-            let (most, all) = (answers.iter().copied().reduce(f64::max)?, answers.iter().sum::<f64>());
+            let most = answers.iter().copied().reduce(f64::max)?;
+            let all = answers.iter().sum::<f64>();
             #[expect(clippy::cast_precision_loss, reason = "a handful of nodes")]
             let members = answers.len() as f64;
             (all > 0.0).then(|| most * members / all)
@@ -191,7 +193,8 @@ impl ReplicaLoad {
 
     /// Its share of its site's responses, times that site's replicas of a partition.
     fn load_share(&self, scene: &Scene<'_>, node: NodeId) -> Option<f64> {
-        let (map, site) = (scene.app.state.latest.map.as_ref()?, self.sites.get(&node));
+        let map = scene.app.state.latest.map.as_ref()?;
+        let site = self.sites.get(&node);
         let is_local = |other: &NodeId| self.sites.get(other) == site;
         let all: f64 = self.answers.iter().filter(|(other, _)| is_local(other)).map(|(_, rate)| rate).sum();
         let replicas =
@@ -313,7 +316,8 @@ impl NodeRow {
     }
 
     fn fill_sample(&mut self, sample: &Sample, rejected_per_kilosecond: u64) {
-        let (gets, puts) = (sample.gets.count(), sample.puts.count());
+        let gets = sample.gets.count();
+        let puts = sample.puts.count();
         let failures = gets.saturating_sub(sample.gets.done) + puts.saturating_sub(sample.puts.done);
         self.ops_per_s = Some(per_second(gets.saturating_add(puts), sample.seconds));
         self.gets_per_s = Some(per_second(gets, sample.seconds));
@@ -387,7 +391,8 @@ fn peer_liveness(
 ) -> Vec<Option<Liveness>> {
     let state = observer.filter(|node| scene.is_live(*node)).and_then(|node| scene.moment.state_of(node));
     let see = |id: &Option<NodeId>| {
-        let (state, id) = (state?, (*id)?);
+        let state = state?;
+        let id = (*id)?;
         if Some(id) == observer {
             return None;
         }

@@ -310,7 +310,8 @@ fn loads(scene: &Scene<'_>) -> Vec<Load> {
 
 /// The partitions that overlap a range.
 pub(super) fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> {
-    let (count, range) = (map.partitions.count(), u32::from(range));
+    let count = map.partitions.count();
+    let range = u32::from(range);
     let first = range * count / 256;
     let end = ((range + 1) * count / 256).max(first + 1);
     (first..end).map(PartitionId)

@@ -84,9 +84,10 @@ impl<'a> Scene<'a> {
             app.state.history.column(from_ms, (from_ms + step_ms).min(at_ms.max(from_ms + 1)))
         };
         let columns = (0..axis.columns).map(column).collect();
-        let (from_ms, to_ms) = (axis.start_of(axis.window_start()), axis.to_ms.min(at_ms));
-        let (acks, latencies) =
-            (app.state.history.acks(from_ms, to_ms), app.state.history.latencies(from_ms, to_ms));
+        let from_ms = axis.start_of(axis.window_start());
+        let to_ms = axis.to_ms.min(at_ms);
+        let acks = app.state.history.acks(from_ms, to_ms);
+        let latencies = app.state.history.latencies(from_ms, to_ms);
         let (cluster, ring) = metadata(app);
         let nodes = nodes(app, cluster.as_deref(), &moment);
         let siblings = siblings(app, &moment);

@@ -130,7 +130,8 @@ impl ClusterState {
         }
         for mut aligned in placed {
             let end_ms = (aligned.number + 1).saturating_mul(step_ms);
-            let (sample, replica_stats) = (&mut aligned.sample, &aligned.replica_stats);
+            let sample = &mut aligned.sample;
+            let replica_stats = &aligned.replica_stats;
             let insertion =
                 self.history.insert(page.node, page.resolution, aligned.number, sample, replica_stats);
             if insertion == Insertion::Ignored {
@@ -166,8 +167,12 @@ impl ClusterState {
 fn metadata(view: &ClusterView) -> ClusterView {
     let mut view = ClusterView { history: Vec::new(), revoked: Vec::new(), ..view.clone() };
     for node in &mut view.nodes {
-        (node.liveness, node.since_ms, node.state_version, node.boot) = (None, 0, None, None);
-        (node.stored_bytes, node.disk_free_bytes) = (None, None);
+        node.liveness = None;
+        node.since_ms = 0;
+        node.state_version = None;
+        node.boot = None;
+        node.stored_bytes = None;
+        node.disk_free_bytes = None;
     }
     view
 }

@@ -37,7 +37,8 @@ impl Diagnostics {
             self.round_ms = at_ms;
             self.archive(latest);
         }
-        (self.last_seen_ms, self.current) = (at_ms, OnceCell::new());
+        self.last_seen_ms = at_ms;
+        self.current = OnceCell::new();
     }
 
     /// The current findings, or `None` until all members have responded or failed.

@@ -307,7 +307,8 @@ mod tests {
                 event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), no_samples);
             }
         }
-        let (down, up) = (EntryKind::Down, EntryKind::Up);
+        let down = EntryKind::Down;
+        let up = EntryKind::Up;
         assert_eq!(
             logged(&event_log),
             [(10_000, down, 3), (14_000, up, 3), (18_000, down, 3), (22_000, up, 3)]

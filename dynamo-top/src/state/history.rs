@@ -121,7 +121,8 @@ impl History {
 
     /// Get and put acknowledgements over a range of Unix time.
     pub fn acks(&self, from_ms: u64, to_ms: u64) -> [Acks; 2] {
-        let (slots, nodes) = (self.slots(from_ms, to_ms), self.nodes.len());
+        let slots = self.slots(from_ms, to_ms);
+        let nodes = self.nodes.len();
         let gets = Acks::sum(&slots.clone().map(|slot| &slot.acks[0]), nodes);
         [gets, Acks::sum(&slots.map(|slot| &slot.acks[1]), nodes)]
     }

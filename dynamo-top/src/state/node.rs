@@ -65,7 +65,8 @@ impl NodeState {
     pub fn ingest(&mut self, at_ms: u64, page: &Page, correction_ms: i64) -> Vec<AlignedSample> {
         self.node = Some(page.node);
         if self.correction_ms != correction_ms {
-            (self.correction_ms, self.anchors) = (correction_ms, [None, None]);
+            self.correction_ms = correction_ms;
+            self.anchors = [None, None];
         }
         if self.boot.replace(page.boot).is_some_and(|known| known != page.boot) {
             self.recent.clear();
@@ -170,7 +171,8 @@ mod tests {
     }
 
     fn ingest(source: &mut NodeState, at_ms: u64, page: &Page) -> Vec<AlignedSample> {
-        let (mut collector, from) = (Collector::default(), ([127, 0, 0, 1], 1).into());
+        let mut collector = Collector::default();
+        let from = ([127, 0, 0, 1], 1).into();
         collector.record(at_ms, from, &Report::Telemetry(Box::new(page.clone())));
         let aligned = source.ingest(at_ms, page, collector.source(from).correction_ms);
         aligned.iter().cloned().for_each(|entry| source.push_recent(entry));

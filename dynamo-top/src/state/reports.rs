@@ -147,7 +147,8 @@ impl Reports {
 
     /// Ingests a response that `latest` has recorded.
     pub fn ingest(&mut self, Response { at_ms, from, answer, scan, versions }: Response, latest: &Collector) {
-        let (source, mut changes_background) = (latest.source(from), answer.is_err());
+        let source = latest.source(from);
+        let mut changes_background = answer.is_err();
         for report in answer.unwrap_or_default() {
             match report {
                 Report::Status(_) | Report::Whoami(_) | Report::Background(_) => changes_background = true,

@@ -73,7 +73,9 @@ mod tests {
             let mut page = SlowLogPage::default();
             for id in (0..10).chain(0..10) {
                 let mut request = SlowRequest::default();
-                (request.id, request.at_ms, request.total_us) = (id, second * 1_000, id);
+                request.id = id;
+                request.at_ms = second * 1_000;
+                request.total_us = id;
                 page.entries.push(request);
             }
             log.ingest(page, 0);

@@ -58,7 +58,8 @@ impl<T: Serialize + DeserializeOwned> Timeline<T> {
         let at_ms = |position: usize| self.entries.get(position).map_or(0, |(entry_ms, _)| *entry_ms);
         let newest_ms = at_ms(self.entries.len().saturating_sub(1));
         let gap = |position: &usize| {
-            let (before_ms, after_ms) = (at_ms(position - 1), at_ms(position + 1));
+            let before_ms = at_ms(position - 1);
+            let after_ms = at_ms(position + 1);
             after_ms.saturating_sub(before_ms) * 1_000 / newest_ms.saturating_sub(before_ms).max(1)
         };
         if let Some(position) = (1..self.entries.len().saturating_sub(1)).min_by_key(gap) {

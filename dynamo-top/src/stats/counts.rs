@@ -37,11 +37,14 @@ impl Counts {
         if self.is_empty() {
             return self.clone_from(other);
         }
-        let (mut ours, mut theirs) = (self.iter(), other.iter());
-        let (mut our, mut their) = (ours.next(), theirs.next());
+        let mut ours = self.iter();
+        let mut theirs = other.iter();
+        let mut our = ours.next();
+        let mut their = theirs.next();
         let merged = std::iter::from_fn(|| match (our, their) {
             (Some((number, count)), Some((same, more))) if number == same => {
-                (our, their) = (ours.next(), theirs.next());
+                our = ours.next();
+                their = theirs.next();
                 Some((number, count.saturating_add(more)))
             }
             (Some((number, _)), Some((lower, _))) if lower < number => replace(&mut their, theirs.next()),
@@ -86,7 +89,9 @@ impl FromIterator<(u16, u64)> for Counts {
 /// Appends pairs in the encoding of [`Counts`], for callers that keep many arrays in one buffer. Indexes must
 /// be ascending. Consecutive duplicates are summed.
 pub fn pack(pairs: impl IntoIterator<Item = (u16, u64)>, to: &mut Vec<u8>) {
-    let (mut before, mut last, mut sum) = (0, 0, 0_u64);
+    let mut before = 0;
+    let mut last = 0;
+    let mut sum = 0_u64;
     let mut put = |number: u16, count: u64| {
         if count > 0 {
             write(to, number.saturating_sub(before).into());
@@ -99,7 +104,8 @@ pub fn pack(pairs: impl IntoIterator<Item = (u16, u64)>, to: &mut Vec<u8>) {
             sum = sum.saturating_add(count);
         } else {
             put(last, sum);
-            (last, sum) = (number, count);
+            last = number;
+            sum = count;
         }
     }
     put(last, sum);
@@ -138,7 +144,8 @@ fn write(bytes: &mut Vec<u8>, mut number: u64) {
 }
 
 fn read(bytes: &mut &[u8]) -> Option<u64> {
-    let (mut number, mut shift) = (0, 0);
+    let mut number = 0;
+    let mut shift = 0;
     loop {
         let (first, rest) = bytes.split_first()?;
         *bytes = rest;

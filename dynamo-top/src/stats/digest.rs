@@ -119,7 +119,8 @@ mod tests {
     #[test]
     fn quantile_error_is_at_most_one_sixteenth() {
         let histogram = Histogram::new(vec![(100, 90), (1_000, 9), (50_000, 1)]).unwrap();
-        let (digest, coarse) = (Digest::of(&histogram), Digest::coarse(&histogram));
+        let digest = Digest::of(&histogram);
+        let coarse = Digest::coarse(&histogram);
         for (permille, exact) in [(500, 100), (990, 1_000), (999, 50_000)] {
             let shown = digest.quantile_us(permille).unwrap();
             assert!(shown >= exact && shown <= exact + exact / 16 + 1, "{shown} for {exact}");

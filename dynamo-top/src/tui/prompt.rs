@@ -149,8 +149,8 @@ impl Prompt {
 
 /// Maps readline-style keys to edits.
 fn request(key: KeyEvent) -> Option<InputRequest> {
-    let (has_ctrl, has_alt) =
-        (key.modifiers.contains(KeyModifiers::CONTROL), key.modifiers.contains(KeyModifiers::ALT));
+    let has_ctrl = key.modifiers.contains(KeyModifiers::CONTROL);
+    let has_alt = key.modifiers.contains(KeyModifiers::ALT);
     Some(match key.code {
         KeyCode::Left if has_ctrl => InputRequest::GoToPrevWord,
         KeyCode::Right if has_ctrl => InputRequest::GoToNextWord,

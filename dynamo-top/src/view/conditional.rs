@@ -13,7 +13,8 @@ use crate::tui::theme::Role;
 pub fn lines(stats: &Conditional) -> [String; 2] {
     let [queued, not_met, failed] =
         [stats.queued_share, stats.not_met_share, stats.failed_share].map(|share| text::percent(Some(share)));
-    let (p50, p99) = (text::latency(stats.p50_us), text::latency(stats.p99_us));
+    let p50 = text::latency(stats.p50_us);
+    let p99 = text::latency(stats.p99_us);
     let retries = stats.retries_per_request;
     [
         format!("{}/s  p50 {p50}  p99 {p99}", text::amount(Some(stats.requests_per_s))),

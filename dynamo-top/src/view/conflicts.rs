@@ -38,7 +38,8 @@ const VERSIONS: [(&str, Column); 5] = [
 pub fn listing(model: &Model) -> Listing {
     let mut listing = Listing::new(model, "CONFLICTS", &KEYS);
     let Some(conflicts) = &model.conflicts else { return listing };
-    let (head, listed) = (&model.head, conflicts.rows.len());
+    let head = &model.head;
+    let listed = conflicts.rows.len();
     let of_all = match conflicts.estimated_keys {
         all if all > listed as u64 => format!(" of about {}", text::count(Some(all))),
         _ => String::new(),

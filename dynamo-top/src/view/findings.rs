@@ -85,7 +85,8 @@ fn draw_in_banner(canvas: &mut Canvas<'_>, area: Rect, finding: &FindingRow, mor
 
 /// Draws the full-screen pane, with evidence for the selected finding.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let (found, matching) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
+    let found = canvas.model.findings.len();
+    let matching = shown(canvas.model, canvas.ui).count();
     let of_all = if matching < found { format!(" of {found}") } else { String::new() };
     let description = format!("{matching}{of_all}; y copies the command");
     let mut left = canvas.frame(
@@ -164,7 +165,8 @@ fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<StyledText> 
 
 /// Wraps text to `columns`, breaking after a space if possible. Preserves every character.
 pub(super) fn wrap_text(text: &str, columns: u16) -> Vec<String> {
-    let (mut pieces, mut piece) = (Vec::new(), String::new());
+    let mut pieces = Vec::new();
+    let mut piece = String::new();
     for letter in text.chars() {
         if !piece.is_empty() && width(&piece).saturating_add(width(letter.encode_utf8(&mut [0; 4]))) > columns
         {

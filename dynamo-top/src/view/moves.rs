@@ -105,8 +105,10 @@ fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow)
         }
         (false, None) => format!("{:.0}%", operation.done_share * 100.0),
     };
-    let (joint, over, settled, all) =
-        (operation.joint, operation.handed_over, operation.settled, operation.partitions);
+    let joint = operation.joint;
+    let over = operation.handed_over;
+    let settled = operation.settled;
+    let all = operation.partitions;
     let line = format!(" {started} {} {}: {how} (by {})", operation.state, operation.what, operation.author);
     let role = if operation.is_over { Role::Dim } else { Role::Transfer };
     let rest = canvas.line(area, &line, role);

@@ -34,7 +34,8 @@ impl Playback {
         let replay = demo.open().unwrap();
         let mut app = fixture::empty();
         app.settings.viewpoint = replay.header().viewpoint();
-        (app.settings.is_replay, app.settings.demo) = (true, Some(demo));
+        app.settings.is_replay = true;
+        app.settings.demo = Some(demo);
         app.reset(&replay.header().addresses);
         let now_ms = replay.next_ms().unwrap();
         Self { replay, app, now_ms }
@@ -185,7 +186,9 @@ const DRILLS: [(Demo, &[&str], &str); 10] = [
 #[test]
 fn drills_show_the_root_cause_first_without_false_findings() {
     for (demo, firsts, true_codes) in DRILLS {
-        let (mut play, mut firsts, mut is_over) = (Playback::of(demo), firsts.iter().peekable(), false);
+        let mut play = Playback::of(demo);
+        let mut firsts = firsts.iter().peekable();
+        let mut is_over = false;
         play.until(|app, model| {
             for cause in model.findings.iter().filter(|finding| !finding.symptom) {
                 assert!(true_codes.split(' ').any(|code| code == cause.code), "{demo:?}: {cause:?}");

@@ -62,8 +62,11 @@ fn key(rng: &mut Rng) -> KeyEvent {
 
 #[test]
 fn random_input_keeps_rendering_and_respects_freeze() {
-    let (mut rng, keymap) = (Rng(2007), Keymap::default());
-    let (mut app, mut size, mut second) = (fixture::until(30), SIZES[0], 30);
+    let mut rng = Rng(2007);
+    let keymap = Keymap::default();
+    let mut app = fixture::until(30);
+    let mut size = SIZES[0];
+    let mut second = 30;
     let mut frozen_at_ms = None;
     for step in 0..250 {
         let (model, hits, text) = draw(&mut app, size);

@@ -15,7 +15,8 @@ const FOREGROUND: &str = "#d8dee9";
 
 pub(crate) fn render(frame: &Buffer) -> String {
     let columns = usize::from(frame.area.width);
-    let (width, height) = ((columns + 2) * WIDTH, (usize::from(frame.area.height) + 1) * HEIGHT);
+    let width = (columns + 2) * WIDTH;
+    let height = (usize::from(frame.area.height) + 1) * HEIGHT;
     let mut lines = vec![
         format!(
             r#"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-size="16" font-family="DejaVu Sans Mono,Menlo,Consolas,monospace">"#
@@ -24,7 +25,8 @@ pub(crate) fn render(frame: &Buffer) -> String {
     ];
     let is_word = |cell: &Cell| cell.symbol().bytes().all(|byte| byte.is_ascii_graphic());
     for (row, cells) in frame.content().chunks(columns).enumerate() {
-        let (mut x, mut line) = (WIDTH, String::new());
+        let mut x = WIDTH;
+        let mut line = String::new();
         for run in cells.chunk_by(|a, b| a == b || (a.style() == b.style() && is_word(a) && is_word(b))) {
             line += &element(run, x, row * HEIGHT + HEIGHT / 2);
             x += run.len() * WIDTH;
@@ -36,7 +38,8 @@ pub(crate) fn render(frame: &Buffer) -> String {
 
 /// Draws a word, or a run of equal cells.
 fn element(run: &[Cell], x: usize, y: usize) -> String {
-    let (cell, width) = (&run[0], run.len() * WIDTH);
+    let cell = &run[0];
+    let width = run.len() * WIDTH;
     let colour = if matches!(cell.fg, Color::Rgb(..)) { cell.fg.to_string() } else { FOREGROUND.to_owned() };
     let block = |top: usize, width: usize, height: usize, attributes: &str| {
         format!(r#"<path d="M{x} {}h{width}v{height}H{x}" fill="{colour}"{attributes}/>"#, y + top)

@@ -332,7 +332,8 @@ fn rows() -> Vec<Vec<Cell>> {
 }
 
 fn draw_table(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let (rows, sort) = (rows(), Sort { column: 4, descending: true });
+    let rows = rows();
+    let sort = Sort { column: 4, descending: true };
     let sorted: Vec<Vec<Cell>> = order(&rows, sort).iter().map(|at| rows[*at].clone()).collect();
     let table = Table { columns: &COLUMNS, rows: &sorted, sort: Some(sort), selected: Some(4), skin };
     table.render(area, buffer);

@@ -36,7 +36,8 @@ pub(super) async fn scan(
     let down =
         map.members.values().map(|member| member.address).filter(|address| !up.contains(address)).collect();
     let found = observer.largest_keys(&map, scope.bucket, KEYS, down, |_| {}).await;
-    let (read, all) = (found.partitions_read, map.partitions.count());
+    let read = found.partitions_read;
+    let all = map.partitions.count();
     if read == all {
         return Ok(found.keys);
     }

@@ -43,7 +43,8 @@ impl Series {
 
     /// Merges the slots in a time range; `None` if they are all empty.
     pub fn column(&self, from_ms: u64, to_ms: u64) -> Option<Column<'_>> {
-        let (mut column, mut slots) = (None::<Cow<'_, Slot>>, 0.0);
+        let mut column = None::<Cow<'_, Slot>>;
+        let mut slots = 0.0;
         for slot in self.between(from_ms, to_ms) {
             slots += 1.0;
             match &mut column {
@@ -58,12 +59,14 @@ impl Series {
 
     /// The non-empty slots in a time range.
     pub fn between(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = &Slot> + Clone {
-        let (from, end) = (from_ms / self.step_ms, to_ms.div_ceil(self.step_ms));
+        let from = from_ms / self.step_ms;
+        let end = to_ms.div_ceil(self.step_ms);
         let position = |number: u64| {
             usize::try_from(number.saturating_sub(self.first))
                 .map_or(self.slots.len(), |position| position.min(self.slots.len()))
         };
-        let (from, end) = (position(from), position(end));
+        let from = position(from);
+        let end = position(end);
         self.slots.range(from.min(end)..end).filter(|slot| !slot.nodes.is_empty())
     }
 

@@ -81,7 +81,8 @@ impl Snapshots {
     pub fn at(&self, at_ms: u64, span_s: u64) -> (u64, Sums) {
         let last_s = at_ms / 1_000;
         let seconds = (Resolution::Second, last_s.saturating_sub(span_s))..(Resolution::Second, last_s);
-        let (mut end_s, mut samples) = (0, Vec::new());
+        let mut end_s = 0;
+        let mut samples = Vec::new();
         for ((_, number), node_samples) in self.moments.range(seconds) {
             end_s = number + 1;
             samples.extend(node_samples);

@@ -110,7 +110,8 @@ pub(super) const AFTER: [Action; 5] =
 impl Action {
     /// All actions, in help order.
     pub fn all() -> impl Iterator<Item = Self> {
-        let (listed, is_first) = (Self::LISTED.iter().copied(), |action: &Self| *action != Self::NextPane);
+        let listed = Self::LISTED.iter().copied();
+        let is_first = |action: &Self| *action != Self::NextPane;
         let panes = Pane::TABS.into_iter().chain([Pane::Zones]).map(Action::Show);
         listed.clone().take_while(is_first).chain(panes).chain(listed.skip_while(is_first))
     }

@@ -41,7 +41,9 @@ pub(super) fn yields_to(default: &Binding, wanted: &Binding) -> bool {
 }
 
 fn global() -> Vec<(Chord, Action)> {
-    let (key, letter, shift) = (Chord::key, Chord::letter, Chord::shift);
+    let key = Chord::key;
+    let letter = Chord::letter;
+    let shift = Chord::shift;
     vec![
         (letter('q'), Action::Quit),
         (letter('?'), Action::Help),

@@ -97,7 +97,8 @@ impl Matrix<'_> {
 impl Widget for &Matrix<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
         let plan = self.plan(area);
-        let (glyphs, dim) = (self.skin.glyphs, self.skin.style(Role::Dim));
+        let glyphs = self.skin.glyphs;
+        let dim = self.skin.style(Role::Dim);
         put(buf, area, (0, 0), &truncate_to(self.corner, plan.names, glyphs.ellipsis()), dim);
         let shown = self.columns.iter().enumerate().skip(plan.first_column).take(plan.columns);
         for (position, (_, name)) in shown.clone().enumerate() {

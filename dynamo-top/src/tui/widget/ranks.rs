@@ -60,7 +60,8 @@ impl Ranks<'_> {
     }
 
     fn draw_rank(&self, buf: &mut Buffer, area: Rect, y: u16, rank: &Rank<'_>, scale: Scale) {
-        let (text, dim) = (self.skin.style(Role::Text), self.skin.style(Role::Dim));
+        let text = self.skin.style(Role::Text);
+        let dim = self.skin.style(Role::Dim);
         let shown = |us: Option<f64>| us.map_or_else(|| "...".to_owned(), short_millis);
         let sign = if rank.completes_quorum { self.skin.glyphs.selected() } else { ' ' };
         set_cell(buf, area, (0, y), sign, self.skin.style(Role::Accent));
@@ -73,7 +74,8 @@ impl Ranks<'_> {
             return;
         }
         let place = |us: f64| RANK_TEXT + cells(scale.share(us), bar - 1);
-        let (from, to) = (place(p50), place(p99.max(p50)));
+        let from = place(p50);
+        let to = place(p99.max(p50));
         let [left, right, between] = self.skin.glyphs.interval();
         for x in RANK_TEXT..from {
             set_cell(buf, area, (x, y), self.skin.glyphs.under(), dim);

@@ -51,7 +51,8 @@ fn a_long_index_keeps_the_keys_with_most_siblings() {
     play_with(&mut app, 10..11, |sample| sample.state.as_mut().unwrap().store.conflicts = 900);
     let mut all: Vec<_> = (0..900).map(|n| conflict(n.to_string().as_bytes(), 2)).collect();
     all.sort_by_key(|conflict| Token::of(conflict.bucket, &conflict.key));
-    (all[0].note.siblings, all[899].note.siblings) = (9, 7);
+    all[0].note.siblings = 9;
+    all[899].note.siblings = 7;
     page(&mut app, 1, &all[..600], true);
     page(&mut app, 1, &all[600..], false);
     assert_shows(&press(&mut app, "F"), &["500 of about 900", "▶default 9 "]);

@@ -16,8 +16,11 @@ use crate::fixture::{self, START_MS, address, answers, around, frame_of, screen_
 
 /// The last node is the busiest, quorums wait for node-2, and some writes take 450 ms.
 fn cluster(count: u64, sites: u64) -> App {
-    let (mut app, mut map, mut view) = (fixture::empty(), fixture::map(), fixture::cluster());
-    (app.settings.objective_us, app.ui.skin.theme.depth) = (1_000_000, Depth::Truecolor);
+    let mut app = fixture::empty();
+    let mut map = fixture::map();
+    let mut view = fixture::cluster();
+    app.settings.objective_us = 1_000_000;
+    app.ui.skin.theme.depth = Depth::Truecolor;
     let node = |n: u64| NodeView {
         node: NodeId(n),
         name: format!("node-{n}").parse().unwrap(),
@@ -39,7 +42,8 @@ fn cluster(count: u64, sites: u64) -> App {
     for second in 0..40 {
         let now_ms = START_MS + (second + 1) * 1_000;
         for n in 1..=count {
-            let (mut page, mut sample) = (fixture::page(n, second), fixture::sample(n, second));
+            let mut page = fixture::page(n, second);
+            let mut sample = fixture::sample(n, second);
             let gets = if n % sites == 0 { 300 + 30 * u64::from(n == count) } else { 10 };
             sample.peers =
                 vec![PeerSample { node: NodeId(n), gets: answers(gets, 900), puts: answers(150, 900) }];
@@ -48,7 +52,8 @@ fn cluster(count: u64, sites: u64) -> App {
             sample.hottest[0].per_kilosecond = 3_000;
             let state = sample.state.as_mut().unwrap();
             state.partitions_owned = (192 * sites / count).try_into().unwrap();
-            (state.partitions_compared, state.store.conflicts) = (state.partitions_owned, 0);
+            state.partitions_compared = state.partitions_owned;
+            state.store.conflicts = 0;
             page.samples = vec![Packed::new(&sample)];
             let reports = vec![Report::Telemetry(page.into()), Report::Replication(replication.clone())];
             app.update(Event::Response(Response::new(now_ms + 20, address(n), Ok(reports))));

@@ -89,8 +89,10 @@ fn the_heat_map_cursor_is_visible_while_history_is_short() {
 fn uptime_sorts_by_duration() {
     let mut app = until(10);
     for (n, uptime_ms) in [(1, 59_000), (2, 7_200_000), (3, 600_000)] {
-        let status =
-            with(|status: &mut NodeReport| (status.whoami.node, status.uptime_ms) = (NodeId(n), uptime_ms));
+        let status = with(|status: &mut NodeReport| {
+            status.whoami.node = NodeId(n);
+            status.uptime_ms = uptime_ms;
+        });
         replay(
             &mut app,
             &Response::new(START_MS + 10_060, address(n), Ok(vec![Report::Status(status.into())])),

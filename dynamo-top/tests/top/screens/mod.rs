@@ -448,7 +448,8 @@ fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
     use shared::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 
     let mut job = Job::new(JobKind::Rebuild, 12);
-    (job.records_per_second, job.remaining_ms) = (Some(900), Some(61_000));
+    job.records_per_second = Some(900);
+    job.remaining_ms = Some(61_000);
     job.limit = Limit::Maximum { percent: 40 };
     let mut status = BackgroundStatus::new(NodeId(1), "node-1".parse().unwrap());
     status.jobs.push(job);

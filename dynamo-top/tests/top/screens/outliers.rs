@@ -12,11 +12,17 @@ fn screen(last_late_ms: u64) -> String {
     let mut app = fixture::until(30);
     let mut link = PeerLink::new(NodeId(3), "node-3".into());
     link.outlier = Some(with(|outlier: &mut Outlier| {
-        (outlier.since_ms, outlier.late_ms, outlier.last_late_ms) = (20_000, 4_000, last_late_ms);
-        (outlier.delay_ms, outlier.usual_ms) = (600, 2);
+        outlier.since_ms = 20_000;
+        outlier.late_ms = 4_000;
+        outlier.last_late_ms = last_late_ms;
+        outlier.delay_ms = 600;
+        outlier.usual_ms = 2;
     }));
     for (node, peers) in [(1, vec![link.clone()]), (2, vec![link]), (3, Vec::new())] {
-        let report = with(|report: &mut NodeReport| (report.uptime_ms, report.peers) = (3_600_000, peers));
+        let report = with(|report: &mut NodeReport| {
+            report.uptime_ms = 3_600_000;
+            report.peers = peers;
+        });
         replay(
             &mut app,
             &Response::new(START_MS + 30_060, address(node), Ok(vec![Report::Node(Box::new(report))])),
@@ -27,7 +33,8 @@ fn screen(last_late_ms: u64) -> String {
 
 #[test]
 fn an_outlier_is_named_at_80x24_until_it_recovers() {
-    let (slow, recovered) = (screen(1_000), screen(8_000));
+    let slow = screen(1_000);
+    let recovered = screen(8_000);
     for text in ["node-3 is slow: it responds in up to 600ms", "node-3 slow"] {
         assert!(slow.contains(text), "{slow}");
         assert!(!recovered.contains(text), "{recovered}");

@@ -51,8 +51,10 @@ fn selecting_a_node_marks_its_ranges_until_escape() {
 
 #[test]
 fn a_range_with_many_partitions_scrolls() {
-    let (mut app, mut map) = (fixture::until(10), fixture::map());
-    (map.version, map.partitions) = (8, Partitions::new(4_096).unwrap());
+    let mut app = fixture::until(10);
+    let mut map = fixture::map();
+    map.version = 8;
+    map.partitions = Partitions::new(4_096).unwrap();
     map.replicas = vec![map.replicas[0].clone(); 4_096];
     map.replicas[1_247] = [3, 1, 2].map(NodeId).into();
     replay(&mut app, &Response::new(START_MS + 10_060, address(1), Ok(vec![Report::Map(map.into())])));

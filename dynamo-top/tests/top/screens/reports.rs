@@ -51,7 +51,8 @@ pub(crate) fn press(app: &mut App, keys: &str) -> String {
 fn client(credential: fn(shared::id::Name) -> Credential, name: &str, per_s: u64) -> ClientStats {
     with(|client: &mut ClientStats| {
         client.id = ClientId::new(credential(name.parse().unwrap()), Some([10, 0, 0, 7].into()), Port::Http);
-        (client.connections, client.per_kilosecond.requests) = (4, per_s * 1_000);
+        client.connections = 4;
+        client.per_kilosecond.requests = per_s * 1_000;
         client.per_kilosecond.bytes_in = per_s * 512_000;
         client.latency = Histogram::new(vec![(4_000, per_s)]).unwrap();
     })
@@ -60,18 +61,25 @@ fn client(credential: fn(shared::id::Name) -> Credential, name: &str, per_s: u64
 /// From second 15 on, a revoked token is rejected.
 fn clients(second: u64) -> ClientsReport {
     let mut report = ClientsReport::default();
-    (report.now_ms, report.recent_ms) = (START_MS + second * 1_000, second * 1_000);
-    report
-        .ports
-        .push(with(|port: &mut PortStats| (port.port, port.open, port.max) = (Port::Http, 8, Some(1_024))));
+    report.now_ms = START_MS + second * 1_000;
+    report.recent_ms = second * 1_000;
+    report.ports.push(with(|port: &mut PortStats| {
+        port.port = Port::Http;
+        port.open = 8;
+        port.max = Some(1_024);
+    }));
     report.clients.push(client(Credential::Token, "shop", 150));
     if second >= 15 {
         let mut revoked = client(Credential::RevokedToken, "cron", 20);
-        (revoked.per_kilosecond.errors, revoked.per_kilosecond.rejected) = (20_000, 20_000);
-        (revoked.recent.requests, revoked.recent.errors) = (100, 100);
+        revoked.per_kilosecond.errors = 20_000;
+        revoked.per_kilosecond.rejected = 20_000;
+        revoked.recent.requests = 100;
+        revoked.recent.errors = 100;
         report.errors.push(with(|errors: &mut ClientErrors| {
-            (errors.client, errors.code) = (revoked.id.clone(), "unauthenticated".into());
-            (errors.recent, errors.last_ms) = (100, report.now_ms);
+            errors.client = revoked.id.clone();
+            errors.code = "unauthenticated".into();
+            errors.recent = 100;
+            errors.last_ms = report.now_ms;
         }));
         report.clients.push(revoked);
     }
@@ -80,13 +88,18 @@ fn clients(second: u64) -> ClientsReport {
 
 fn reports(second: u64) -> Vec<Report> {
     let mut link = PeerLink::new(NodeId(2), "node-2".into());
-    (link.rtt_us, link.mtu) = (Some(420), Some(1_452));
+    link.rtt_us = Some(420);
+    link.mtu = Some(1_452);
     link.recent.add_second(1_000, 12);
     let node = with(|node: &mut NodeReport| {
-        (node.uptime_ms, node.compaction_backlog, node.peers) = (second * 1_000, 3, vec![link]);
-        (node.descriptors_open, node.descriptors_limit) = (Some(61), Some(4_096));
+        node.uptime_ms = second * 1_000;
+        node.compaction_backlog = 3;
+        node.peers = vec![link];
+        node.descriptors_open = Some(61);
+        node.descriptors_limit = Some(4_096);
         node.process.cpu_us = Some(second * 62_000);
-        (node.process.disk_read_bytes, node.process.disk_write_bytes) = (Some(12_000), Some(3_400_000));
+        node.process.disk_read_bytes = Some(12_000);
+        node.process.disk_write_bytes = Some(3_400_000);
         node.memory_limit_bytes = Some(8_000_000_000);
     });
     let bucket = |id, name: &str, bytes, quota| {
@@ -95,16 +108,25 @@ fn reports(second: u64) -> Vec<Report> {
     };
     let buckets = vec![bucket(1, "default", 5_000, None), bucket(2, "logs", 2_000_000, Some(4_000_000))];
     let slow = with(|slow: &mut SlowRequest| {
-        (slow.id, slow.at_ms, slow.node) = (second, START_MS + second * 1_000 - 500, "node-1".into());
-        (slow.client, slow.operation) = (client(Credential::Token, "shop", 1).id, "put".into());
-        (slow.bucket, slow.replica) = ("default".parse().ok(), Some("node-3".into()));
-        (slow.total_us, slow.disk_us, slow.network_us) = (250_000, 248_000, 2_000);
+        slow.id = second;
+        slow.at_ms = START_MS + second * 1_000 - 500;
+        slow.node = "node-1".into();
+        slow.client = client(Credential::Token, "shop", 1).id;
+        slow.operation = "put".into();
+        slow.bucket = "default".parse().ok();
+        slow.replica = Some("node-3".into());
+        slow.total_us = 250_000;
+        slow.disk_us = 248_000;
+        slow.network_us = 2_000;
         slow.key = (second == 10).then(|| AWKWARD_KEY.into());
     });
     let conditional = with(|report: &mut ConditionalReport| {
         if second >= 15 {
-            (report.window_ms, report.recent.applied, report.recent.not_met) = (10_000, 300, 100);
-            (report.recent.queued, report.recent.retries) = (200, 40);
+            report.window_ms = 10_000;
+            report.recent.applied = 300;
+            report.recent.not_met = 100;
+            report.recent.queued = 200;
+            report.recent.retries = 40;
             report.recent.latency = Histogram::new(vec![(6_000, 390), (40_000, 10)]).unwrap();
         }
     });
@@ -113,7 +135,8 @@ fn reports(second: u64) -> Vec<Report> {
         Report::Node(Box::new(node)),
         Report::BucketUsage(with(|usage: &mut UsageReport| usage.buckets = buckets)),
         Report::SlowLog(with(|page: &mut SlowLogPage| {
-            (page.entries, page.threshold_us) = (vec![slow], 100_000);
+            page.entries = vec![slow];
+            page.threshold_us = 100_000;
         })),
         Report::Conditional(conditional),
     ]
@@ -196,7 +219,8 @@ fn only_enter_on_a_bucket_scans_it() {
 
 #[test]
 fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
-    let (mut app, mut report) = (busy(), ClientsReport::default());
+    let mut app = busy();
+    let mut report = ClientsReport::default();
     report.clients = (1..=10_000).map(|n| client(Credential::Token, &format!("app-{n}"), n)).collect();
     report.clients[0].connections = 900;
     replay(&mut app, &Response::new(START_MS + 20_100, address(1), Ok(vec![Report::Clients(report)])));
@@ -206,7 +230,8 @@ fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
 
 #[test]
 fn a_client_with_few_but_costly_requests_ranks_first_by_work() {
-    let (mut app, mut report) = (busy(), ClientsReport::default());
+    let mut app = busy();
+    let mut report = ClientsReport::default();
     for n in 1..=201 {
         let mut client = client(Credential::Token, &format!("app-{n}"), n);
         client.recent.work_us = if n == 1 { 600_000 } else { 1_000 };
@@ -246,11 +271,16 @@ fn a_recording_of_release_0_3_joins_the_status_with_its_measurements() {
     use shared::wire::look::Seen;
     use shared::wire::protocol::encode_for;
 
-    let (mut app, protocol, at_ms) = (fixture::until(20), Protocol::numbered(3), START_MS + 20_060);
+    let mut app = fixture::until(20);
+    let protocol = Protocol::numbered(3);
+    let at_ms = START_MS + 20_060;
     let node = with(|node: &mut NodeReport| {
-        (node.whoami.node, node.whoami.state_version) = (NodeId(1), Some(7));
-        (node.wall_ms, node.whoami.program) = (at_ms, "0.3.0".into());
-        (node.descriptors_open, node.descriptors_limit) = (Some(4_090), Some(4_096));
+        node.whoami.node = NodeId(1);
+        node.whoami.state_version = Some(7);
+        node.wall_ms = at_ms;
+        node.whoami.program = "0.3.0".into();
+        node.descriptors_open = Some(4_090);
+        node.descriptors_limit = Some(4_096);
     });
     let seen = encode_for(protocol, &Seen::Status(Box::new(node.clone().into())));
     let reports =

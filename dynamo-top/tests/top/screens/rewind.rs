@@ -61,7 +61,8 @@ fn heat_map_scale_is_stable_when_rewinding() {
 fn rewinding_shows_outages_when_ownership_is_unknown() {
     let mut app = one_died();
     let mut view = fixture::cluster();
-    (view.version, view.ring_version) = (9, 6);
+    view.version = 9;
+    view.ring_version = 6;
     let answer = Ok(vec![Report::Cluster(Box::new(view))]);
     app.update(Event::Response(Response::new(START_MS + 60_100, address(1), answer)));
     act(&mut app, &[Action::StepBack]);
@@ -112,10 +113,13 @@ fn rewinding_shows_removed_nodes() {
         Report::Ring(Box::new(RingView { ring_version: 5, partitions: vec![partition; 64] })),
     );
     (10..30).for_each(|second| fixture::play(&mut app, second));
-    let (mut map, mut view) = (fixture::map(), fixture::cluster());
+    let mut map = fixture::map();
+    let mut view = fixture::cluster();
     map.members.remove(&NodeId(3));
     map.replicas = vec![vec![NodeId(1), NodeId(2)]; 64];
-    (view.version, view.ring_version, map.version) = (8, 6, 8);
+    view.version = 8;
+    view.ring_version = 6;
+    map.version = 8;
     view.nodes[2].status = Status::Left;
     deliver(&mut app, 30, Report::Map(Box::new(map)));
     deliver(&mut app, 30, Report::Cluster(Box::new(view)));
@@ -168,7 +172,8 @@ fn full_outage_keeps_last_ring_and_renders_as_a_gap() {
     let mut app = until(5);
     (30..35).for_each(|second| fixture::play(&mut app, second));
     let mut view = fixture::cluster();
-    (view.version, view.ring_version) = (9, 6);
+    view.version = 9;
+    view.ring_version = 6;
     deliver(&mut app, 35, Report::Cluster(Box::new(view)));
     act(&mut app, &[Action::JumpBack, Action::StepBack]);
     let past = model(&app);

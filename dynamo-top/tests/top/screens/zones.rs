@@ -20,7 +20,9 @@ use crate::fixture::{self, START_MS, address, screen_of};
 fn links(from: u64) -> Report {
     let link = |to| {
         let mut link = PeerLink::new(NodeId(to), format!("node-{to}"));
-        (link.rtt_us, link.base_rtt_us, link.sent_bytes_per_second) = (Some(82_000), Some(80_000), 25_000);
+        link.rtt_us = Some(82_000);
+        link.base_rtt_us = Some(80_000);
+        link.sent_bytes_per_second = 25_000;
         link
     };
     let mut report = NodeReport::default();
@@ -56,7 +58,8 @@ fn a_lost_zone_is_one_finding_beside_its_backlog() {
 #[test]
 fn a_shrinking_replication_factor_is_named_and_loses_no_quorum() {
     let mut app = fixture::until(10);
-    let (mut map, mut view) = (ClusterMap { version: 8, ..fixture::map() }, fixture::cluster());
+    let mut map = ClusterMap { version: 8, ..fixture::map() };
+    let mut view = fixture::cluster();
     map.replicas.iter_mut().step_by(2).for_each(|owners| owners.truncate(1));
     view.operations.push(Operation {
         id: OperationId(1),
