@@ -49,7 +49,11 @@ fn report(fixture: &mut Fixture, partitions: u32, what: &str) {
     fixture.delivered.clear();
     fixture.admin(1, Command::Repair(Scope::default())).unwrap();
     fixture.run_for(1_000);
-    let (mut messages, mut bytes, mut sums, mut hashes, mut records) = (0, 0, 0, 0, 0);
+    let mut messages = 0;
+    let mut bytes = 0;
+    let mut sums = 0;
+    let mut hashes = 0;
+    let mut records = 0;
     for envelope in &fixture.delivered {
         let Body::AntiEntropy(message) = &envelope.body else { continue };
         messages += 1;

@@ -188,8 +188,8 @@ impl<'a> View<'a> {
 
     /// How well a node stands in for an owner; zero is best. One in the owner's zone keeps the copies spread out.
     pub(crate) fn fallback_rank(&self, owner: NodeId, node: NodeId) -> u8 {
-        let (members, zone_of) =
-            (self.members, |node| self.state().members.get(&node).map(|member| &member.zone));
+        let members = self.members;
+        let zone_of = |node| self.state().members.get(&node).map(|member| &member.zone);
         let is_avoided = members.is_draining(node) || members.responses.is_outlier(node);
         4 * u8::from(!members.is_responsive(node))
             + 2 * u8::from(is_avoided)

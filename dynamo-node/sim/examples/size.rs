@@ -258,7 +258,9 @@ impl Simulation {
     /// Times the first node's plan for doubling another node's weight.
     fn plan(&mut self) -> Duration {
         let changes = vec![Change::Weight { node: self.nodes[1].me().name.clone(), weight: 2 }];
-        let (now, mut effects, began) = (self.now(0), Effects::default(), std::time::Instant::now());
+        let now = self.now(0);
+        let mut effects = Effects::default();
+        let began = std::time::Instant::now();
         self.nodes[0].handle(
             now,
             Input::Query(CallId(1), Query::Plan(PlanQuery::new(changes, None))),
@@ -277,7 +279,8 @@ impl Simulation {
         let metadata = Arc::clone(self.nodes[0].metadata().expect("a member"));
         let state = metadata.state.successor(metadata.state.hash());
         let newer = Arc::new(ClusterMetadata { state, secret: metadata.secret.clone() });
-        let (from, to) = (self.nodes[1].me().node, self.nodes[0].me().node);
+        let from = self.nodes[1].me().node;
+        let to = self.nodes[0].me().node;
         let body = Body::Delta(Delta { metadata: Some(newer), actors: Vec::new() });
         let envelope = Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body };
         self.schedule_event(0, 0, Input::Peer(envelope));

@@ -121,7 +121,8 @@ impl ClientWorkload {
             durability: None,
             is_forged: false,
         };
-        let (strict, quorum) = (rng.pick(&[None, Some(true)]), self.quorums.map(|(_, w)| w));
+        let strict = rng.pick(&[None, Some(true)]);
+        let quorum = self.quorums.map(|(_, w)| w);
         Some(Job { test_key, action, strict, quorum, timeout_ms: rng.between(400, self.timeout_max_ms) })
     }
 

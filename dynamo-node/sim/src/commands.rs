@@ -160,10 +160,8 @@ impl Commands {
             let end_us = world.beyond_repair_us(&row);
             let is_excused =
                 |began_us, ended_us| ended_us >= end_us || losses.may_hide_writes(began_us, ended_us);
-            let (mut changes, mut reads) = (
-                history.possible_changes(world.setup.sites.iter().any(|&site| site > 0)),
-                history.reads.clone(),
-            );
+            let mut changes = history.possible_changes(world.setup.sites.iter().any(|&site| site > 0));
+            let mut reads = history.reads.clone();
             let answered =
                 |changes: &[Change]| changes.iter().filter(|change| change.acknowledged_us.is_some()).count();
             let all = reads.len() + answered(&changes);
@@ -183,7 +181,8 @@ impl Commands {
     fn begin(&mut self, world: &mut World) {
         self.operations += 1;
         let number = self.operations;
-        let (value, ttl) = (Value::from(number.to_string()), Expiry::After(number * TTL_UNIT_MS));
+        let value = Value::from(number.to_string());
+        let ttl = Expiry::After(number * TTL_UNIT_MS);
         let command = match world.rng.below(12) {
             0..2 => Some(Command::Set { value, expiry: Some(Expiry::Never), context: None }),
             2..4 => Some(Command::Set { value, expiry: Some(ttl), context: None }),
@@ -207,7 +206,8 @@ impl Commands {
     }
 
     fn update(&mut self, world: &mut World, operation: Operation, write: update::Operation) {
-        let (mut quorums, majority) = (Convergent::default(), world.scale().n() / 2 + 1);
+        let mut quorums = Convergent::default();
+        let majority = world.scale().n() / 2 + 1;
         [quorums.r, quorums.w] = [Access::Read, Access::Write].map(|access| world.at_least(access, majority));
         quorums.strict = Some(true);
         let mut update = Update::new(
@@ -215,8 +215,10 @@ impl Commands {
             key_of(operation.key),
             vec![update::Operation::Get, update::Operation::GetExpiry, write],
         );
-        (update.convergent, update.allows_resets) = (Some(quorums), true);
-        let (id, now_ms) = (RequestId(world.rng.draw_u128()), cluster_time(world, operation.machine));
+        update.convergent = Some(quorums);
+        update.allows_resets = true;
+        let id = RequestId(world.rng.draw_u128());
+        let now_ms = cluster_time(world, operation.machine);
         let retries = Retries::new(Request::new(id, now_ms, 0, Verb::Update(update)));
         self.attempt(world, Running { operation, retries, call: None });
     }

@@ -411,7 +411,8 @@ impl Disk {
         self.durable = mutant::empty_store(self.mutant);
         // This mixes listings from the key index with those from the objects.
         self.durable.lacks_key_index = true;
-        (self.persisted, self.is_known_copy) = (None, false);
+        self.persisted = None;
+        self.is_known_copy = false;
         self.journal.clear();
         self.reset_volatile_state();
     }
@@ -424,7 +425,8 @@ impl Disk {
     /// Rolls back to a backup. `is_known` is whether the store detects the rollback.
     pub fn restore(&mut self, Backup { rows, persisted }: Backup, is_known: bool) {
         self.durable = rows;
-        (self.persisted, self.is_known_copy) = (persisted, is_known);
+        self.persisted = persisted;
+        self.is_known_copy = is_known;
         self.journal.clear();
         self.live.damaged.clear();
         self.reset_volatile_state();
@@ -439,7 +441,8 @@ impl Disk {
         match rows {
             Rows::Changes(changes) => changes.iter().for_each(|change| self.durable.apply(change)),
             Rows::PersistentState(persisted) => {
-                (self.persisted, self.is_known_copy) = (Some((**persisted).clone()), false);
+                self.persisted = Some((**persisted).clone());
+                self.is_known_copy = false;
             }
         }
     }

@@ -66,7 +66,8 @@ pub(crate) fn unpurged(world: &World, row: &Row) -> Option<String> {
 fn concerned(world: &World) -> impl Iterator<Item = &Machine> {
     let state = world.current_state();
     let concerns = |machine: &&Machine| {
-        let (node, has_its_own_disk) = (machine.me.node, !machine.was_wiped);
+        let node = machine.me.node;
+        let has_its_own_disk = !machine.was_wiped;
         state.members.contains_key(&node) || (state.left.contains_key(&node) && has_its_own_disk)
     };
     world.machines.iter().filter(|machine| !machine.was_lost).filter(move |machine| concerns(machine))
@@ -85,7 +86,8 @@ pub fn differences_without(world: &World, away: Option<usize>) -> Option<String>
     let concerned = || concerned(world).filter(|machine| Some(machine.me.node) != away);
     let rows: BTreeSet<&Row> = concerned().flat_map(|machine| machine.disk.live.objects.keys()).collect();
     for machine in concerned() {
-        let (name, contents) = (&machine.me.name, &machine.disk.live);
+        let name = &machine.me.name;
+        let contents = &machine.disk.live;
         let hints = contents.hints.iter().filter(|(owner, _)| Some(**owner) != away);
         let hints: usize = hints.map(|(_, hints)| hints.len()).sum();
         if hints > 0 {

@@ -100,7 +100,9 @@ impl Sent {
     }
 
     fn verb(&self, context: Option<Context>) -> Verb {
-        let (bucket, key, value) = (self.row.bucket(), self.row.key().clone(), self.value.clone());
+        let bucket = self.row.bucket();
+        let key = self.row.key().clone();
+        let value = self.value.clone();
         let expiry = Some(Expiry::BucketDefault);
         let operation = match self.kind {
             Kind::Get => return Verb::Get(Get { bucket, key, r: None, strict: None }),
@@ -150,7 +152,9 @@ impl Gateways {
         machine: usize,
         (kind, row, value): (Kind, Row, Value),
     ) -> usize {
-        let (number, id, at_us) = (self.sent.len(), RequestId(world.rng.draw().into()), world.now_us + in_us);
+        let number = self.sent.len();
+        let id = RequestId(world.rng.draw().into());
+        let at_us = world.now_us + in_us;
         self.sent.push(Sent {
             kind,
             row,
@@ -197,7 +201,8 @@ impl Gateways {
         world.trace.line(world.now_us, Some(sent.machine), || {
             format!("gateway {:x}: {:?} as {call:?}", sent.id.0, sent.kind)
         });
-        (sent.retries, sent.attempts) = (Some(retries), sent.attempts + 1);
+        sent.retries = Some(retries);
+        sent.attempts += 1;
         self.calls.insert(call, number);
     }
 

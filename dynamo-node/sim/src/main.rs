@@ -68,8 +68,11 @@ fn main() -> ExitCode {
 fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     let seeds = cli.seed.map_or(cli.start..cli.start + cli.seeds, |seed| seed..seed + 1);
     let is_batch = seeds.end - seeds.start > 1;
-    let (mut events, mut violations, mut coverage) = (0, 0, Coverage::default());
-    let (mut runs, began) = (0_u64, Instant::now());
+    let mut events = 0;
+    let mut violations = 0;
+    let mut coverage = Coverage::default();
+    let mut runs = 0_u64;
+    let began = Instant::now();
     for seed in seeds {
         let report = run_one(cli, seed);
         if !report.violations.is_empty() || !cli.quiet {

@@ -143,8 +143,10 @@ impl Network {
 
     /// Applies the rules to a message that is sent now.
     pub fn delivery(&self, from: usize, to: usize, now_us: u64, rng: &mut Rng) -> Delivery {
-        let (mut start_us, mut doubled) = (now_us, false);
-        let (mut first_us, mut second_us) = (0, 0);
+        let mut start_us = now_us;
+        let mut doubled = false;
+        let mut first_us = 0;
+        let mut second_us = 0;
         let mut straggles_by_us = None;
         for rule in self.matching(from, to) {
             match rule.what {

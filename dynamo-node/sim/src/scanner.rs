@@ -128,7 +128,10 @@ fn begin(world: &mut World, history: &mut History) -> Progress {
 
 fn with_records(scan: &Scan) -> RecordScan {
     let mut records = RecordScan::new(vec![scan.bucket]);
-    (records.first, records.last, records.limit, records.r) = (scan.first, scan.last, scan.limit, scan.r);
+    records.first = scan.first;
+    records.last = scan.last;
+    records.limit = scan.limit;
+    records.r = scan.r;
     records
 }
 

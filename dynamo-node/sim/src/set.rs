@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn first_not_in_crosses_word_boundaries() {
-        let (mut required, mut covered) = (Set::default(), Set::default());
+        let mut required = Set::default();
+        let mut covered = Set::default();
         required.insert(3);
         required.insert(130);
         covered.insert(3);

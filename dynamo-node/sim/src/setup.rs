@@ -196,7 +196,9 @@ impl Setup {
             self.sites.extend(spares);
         }
         // Probes alone would saturate a slow processor or link.
-        (self.nodes, self.partitions, self.handle_us) = (nodes, 32, 0);
+        self.nodes = nodes;
+        self.partitions = 32;
+        self.handle_us = 0;
         self.wan.iter_mut().for_each(|wan| wan.bytes_per_second = 125_000_000);
         self.use_shipped_timeouts();
     }

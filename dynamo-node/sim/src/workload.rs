@@ -183,7 +183,8 @@ impl Workload {
     pub fn begin(&mut self, world: &mut World, client: usize, job: Job) {
         let Some(test_key) = self.history.test_keys.get(job.test_key) else { return };
         let id = RequestId(world.rng.draw_u128());
-        let (bucket, key) = (test_key.bucket, test_key.key.clone());
+        let bucket = test_key.bucket;
+        let key = test_key.key.clone();
         let token = Token::of(bucket, &key);
         let quorum = job.quorum.map(|count| world.explicit(count));
         let asked = QuorumRequest { quorum, token, oldest_version: world.oldest_version() };
@@ -225,7 +226,9 @@ impl Workload {
                 let context = context.as_ref().map(|context| context.context.clone());
                 let context = context.map(|context| forge_if(world, *is_forged, token, context));
                 let value = (!deletes).then(|| Value::from(value_of(write)));
-                let (w, strict, durability) = (quorum, job.strict, *durability);
+                let w = quorum;
+                let strict = job.strict;
+                let durability = *durability;
                 let put =
                     Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: *ttl_ms };
                 (OperationId::Write(write), Verb::Put(put))
@@ -361,7 +364,8 @@ impl Workload {
     }
 
     fn succeeded(&mut self, world: &mut World, client: usize, operation: &Operation, answer: Answer) {
-        let (test_key, asked) = (operation.job.test_key, operation.asked);
+        let test_key = operation.job.test_key;
+        let asked = operation.asked;
         let is_resizing = world.is_resizing(asked.token);
         match (operation.number, answer) {
             (OperationId::Read(read), Answer::Got(got)) => {
@@ -431,7 +435,8 @@ impl Workload {
         }
         for write_entry in &mut self.history.writes {
             let Some(test_key) = self.history.test_keys.get(write_entry.test_key) else { continue };
-            let (row, at_us) = (Row::new(test_key.bucket, test_key.key.clone()), write_entry.at_us);
+            let row = Row::new(test_key.bucket, test_key.key.clone());
+            let at_us = write_entry.at_us;
             write_entry.purged_us = write_entry
                 .expires_us
                 .and_then(|expires_us| world.purged_as_expired_us(&row, at_us, expires_us));

@@ -126,7 +126,8 @@ pub(super) fn is_set(state: &ClusterState, id: BucketId, is_new: bool, patch: &B
 
 /// Draws a bucket id that has never been used.
 fn unused_id(entropy: &mut Entropy, state: &ClusterState) -> Result<BucketId, Failure> {
-    let (now, ever) = (state.buckets.len(), state.buckets.len() + state.retired.len());
+    let now = state.buckets.len();
+    let ever = state.buckets.len() + state.retired.len();
     if now >= BUCKETS_MAX || ever >= BUCKET_IDS_MAX {
         return refuse(format!(
             "too many buckets ({now} exist, {} deleted): the limit is {BUCKETS_MAX}, or \
@@ -259,7 +260,8 @@ mod tests {
 
     #[test]
     fn options_need_protocol_3_survive_old_tools_and_go_with_their_bucket() {
-        let (mut state, plain) = (state(), BucketConfigPatch::default());
+        let mut state = state();
+        let plain = BucketConfigPatch::default();
         let [on, off] = [true, false].map(|linearizable| patch!(linearizable: Some(linearizable)));
         assert!(set_in(&mut state.clone(), DEFAULT, BucketExpects::Present, &on).is_err());
         set_in(&mut state, "carts", BucketExpects::Absent, &off).unwrap();

@@ -40,10 +40,12 @@ impl Recovery {
         if changes.is_empty() {
             return None;
         }
-        let (base, observations) = (Base::of(state, &changes), Observations::of(view, view.members.me, now));
+        let base = Base::of(state, &changes);
+        let observations = Observations::of(view, view.members.me, now);
         let mut input = observations.input_for(&base);
         input.replicas = None;
-        let (mut spares, mut unreplaced) = (input.waiting.values().collect::<Vec<_>>(), Vec::new());
+        let mut spares = input.waiting.values().collect::<Vec<_>>();
+        let mut unreplaced = Vec::new();
         spares.retain(|spare| state.members.values().all(|member| member.name != spare.name));
         for lost in plan::indispensable(&input, &changes).iter().filter_map(|node| state.members.get(node)) {
             let any = (!state.local_quorums && !spares.is_empty()).then_some(0);

@@ -61,7 +61,9 @@ pub(super) fn stage(
     }
     for change in reassignments.iter().cloned() {
         next.staged_total += 1;
-        let (number, author, staged_ms) = (next.staged_total, author.clone(), cx.now.wall.0);
+        let number = next.staged_total;
+        let author = author.clone();
+        let staged_ms = cx.now.wall.0;
         numbers.push(number);
         next.reassignments.push(StagedReassignment { number, change, author, staged_ms });
     }
@@ -134,7 +136,8 @@ pub(super) fn commit(
     let observations = Observations::of(view, cx.me.node, cx.now);
     let mut input = observations.input_for(&base);
     if commit.without_majority.is_some() && !has_majority(view) {
-        (input.replicas, input.reassignments) = (None, Vec::new());
+        input.replicas = None;
+        input.reassignments = Vec::new();
     }
     let Target { members, lost, ring, replicas, plan, .. } = plan::make(&input, &changes)?;
     if plan.id != commit.plan {
@@ -183,13 +186,15 @@ pub(super) fn commit(
 /// Without a majority, what is staged cannot be cleared, so it must not stand in the way of an override. The plan of
 /// an override declares every down member lost.
 pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Result<Plan, Failure> {
-    let (state, observations) = (view.state(), Observations::of(view, cx.me.node, cx.now));
+    let state = view.state();
+    let observations = Observations::of(view, cx.me.node, cx.now);
     let nothing = PlanQuery::default();
     let preview = |staged: Vec<Change>| {
         let base = Base::of(state, staged.iter().chain(&new.changes));
         let mut input = observations.input_for(&base);
         if !has_majority(view) && *new != nothing {
-            (input.replicas, input.reassignments) = (None, Vec::new());
+            input.replicas = None;
+            input.reassignments = Vec::new();
         }
         plan::preview(input, staged, if new.is_override { &nothing } else { new })
     };
@@ -295,7 +300,9 @@ impl Observations {
                 node,
                 Observed { liveness: Liveness::Up, load: newcomer.load, integrity: Integrity::Intact },
             );
-            let (name, address, zone) = (newcomer.name.clone(), newcomer.address, newcomer.zone.clone());
+            let name = newcomer.name.clone();
+            let address = newcomer.address;
+            let zone = newcomer.zone.clone();
             waiting.insert(node, WaitingNode { name, address, zone });
         }
         Self { waiting, observed }

@@ -21,7 +21,8 @@ impl AntiEntropy {
             return;
         }
         let slots = if replicas.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
-        let (all, mut peers) = (peers, peers.to_vec());
+        let all = peers;
+        let mut peers = peers.to_vec();
         // Round-robin over the peers, to spread the load.
         for slot in 0..slots.div_ceil(peers.len().max(1)) {
             peers.retain(|&peer| {

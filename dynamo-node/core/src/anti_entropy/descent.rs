@@ -184,7 +184,8 @@ mod tests {
     #[test]
     fn empty_replica_lists_the_whole_span() {
         let mut listed = BTreeSet::new();
-        let (own, theirs) = (vec![0; 4_096], (0..4_096).map(|leaf| leaf + 1).collect::<Vec<u128>>());
+        let own = vec![0; 4_096];
+        let theirs = (0..4_096).map(|leaf| leaf + 1).collect::<Vec<u128>>();
         assert_eq!(walk(&own, &theirs, &mut listed), 0, "the whole span is listed");
         assert_eq!(listed.len(), 4_096);
     }

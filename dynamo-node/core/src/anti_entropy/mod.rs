@@ -268,10 +268,8 @@ impl AntiEntropy {
         let asked = |exchange: &&mut Exchange| exchange.peer == from && Some(exchange.op) == op;
         let Some(exchange) = self.exchanges.values_mut().find(asked) else { return Vec::new() };
         let id = exchange.id;
-        let (op, has_records) = (
-            exchange.op,
-            matches!(message, AntiEntropyMessage::Records { .. } | AntiEntropyMessage::Page(_)),
-        );
+        let op = exchange.op;
+        let has_records = matches!(message, AntiEntropyMessage::Records { .. } | AntiEntropyMessage::Page(_));
         let compared = exchange.on_message(cx, view, message);
         if has_records {
             // Records arrive in order, so the later requests to this peer are queued, not lost.
@@ -392,7 +390,8 @@ impl AntiEntropy {
         compared: Vec<Compared>,
     ) -> Vec<ExchangeResult> {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return Vec::new() };
-        let (peer, purpose) = (exchange.peer, exchange.purpose);
+        let peer = exchange.peer;
+        let purpose = exchange.purpose;
         if purpose.is_repair() {
             let progress = exchange.take_progress();
             cx.counters.repaired_records += progress.records;

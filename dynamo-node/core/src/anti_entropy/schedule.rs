@@ -103,7 +103,8 @@ impl Schedule {
         peer: NodeId,
         max: usize,
     ) -> Option<(Purpose, Vec<PartitionId>)> {
-        let (now, me) = (cx.now.monotonic, cx.me.node);
+        let now = cx.now.monotonic;
+        let me = cx.me.node;
         let schedule = self.by_peer.entry(peer).or_default();
         if schedule.next.is_none_or(|next| now >= next) {
             schedule.next = Some(now.plus_ms(jittered(cx)));

@@ -99,8 +99,9 @@ mod tests {
 
     #[test]
     fn matches_a_btree_map_with_a_bounded_queue() {
-        let (mut ours, mut model, mut entropy) =
-            (InFlight::default(), BTreeMap::new(), Entropy::new([7; 32]));
+        let mut ours = InFlight::default();
+        let mut model = BTreeMap::new();
+        let mut entropy = Entropy::new([7; 32]);
         let mut newest = 0;
         for _ in 0..20_000 {
             newest += [1, 1, 1, 2, 3, 700][entropy.draw_below(6)];

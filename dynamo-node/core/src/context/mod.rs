@@ -115,7 +115,9 @@ impl Context<'_> {
         if to == self.me.node {
             return self.local_messages.push_back(body);
         }
-        let (from, boot, version_id) = (self.me.node, self.boot, self.version_id);
+        let from = self.me.node;
+        let boot = self.boot;
+        let version_id = self.version_id;
         let envelope = Envelope { from, boot, to, version_id, is_draining: self.is_draining, body };
         self.timing.has_sent = true;
         self.effects.push(Effect::Send(envelope));
@@ -217,9 +219,11 @@ impl Context<'_> {
         let is_busy = matches!(result, Err(Failure::Busy { .. }));
         let mut response = Response::new(state_version, result);
         response.wall_ms = Some(self.cluster_time.0);
-        (response.timing, self.timing.has_answered) = (self.timing.so_far, true);
+        response.timing = self.timing.so_far;
+        self.timing.has_answered = true;
         response.farthest_rtt_ms = u32::try_from(self.farthest_ms).unwrap_or(u32::MAX);
-        (response.is_draining, response.has_local_quorums) = (self.is_draining, self.has_local_quorums);
+        response.is_draining = self.is_draining;
+        response.has_local_quorums = self.has_local_quorums;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         response.is_final = self.final_for.take() == Some(caller);
         match caller {

@@ -43,7 +43,8 @@ impl Confirm {
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: &Event) -> Step {
-        let (state, now) = (view.state(), cx.now.monotonic);
+        let state = view.state();
+        let now = cx.now.monotonic;
         if let Event::Version { from, known } = *event {
             self.answers.insert(from, known);
         }

@@ -115,7 +115,8 @@ impl Coordinator {
         is_limited: bool,
         turn: Option<Row>,
     ) {
-        let (op, id) = (cx.ids.operation(), request.id);
+        let op = cx.ids.operation();
+        let id = request.id;
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
         let started = operation::start(cx, view, op, caller, request, &self.never_retried, turn.is_some());
         match (started, traced) {

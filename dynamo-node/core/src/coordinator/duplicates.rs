@@ -24,7 +24,8 @@ pub(super) struct Duplicates(BTreeMap<(u64, u64), (BTreeSet<u64>, Instant)>);
 
 impl Duplicates {
     pub(super) fn record(&mut self, cx: &Context<'_>, op: OpId) -> Arrival {
-        let (sender, now) = ((op.incarnation, op.issuer()), cx.now.monotonic);
+        let sender = (op.incarnation, op.issuer());
+        let now = cx.now.monotonic;
         if !self.0.contains_key(&sender) {
             self.0.retain(|_, (_, last_active)| {
                 now.since_ms(*last_active) / 10 < cx.config.request_timeout_max_ms

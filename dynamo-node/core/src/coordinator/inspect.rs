@@ -39,7 +39,8 @@ impl Inspect {
         request: client::Get,
     ) -> Result<(Box<Self>, Step), Failure> {
         view.state().buckets.get(&request.bucket).ok_or(Failure::UnknownBucket)?;
-        let (row, now) = (Row::new(request.bucket, request.key), cx.now.monotonic);
+        let row = Row::new(request.bucket, request.key);
+        let now = cx.now.monotonic;
         let epoch = view.placed(&row).epoch;
         let mut responses = BTreeMap::new();
         for &node in view.state().members.keys() {

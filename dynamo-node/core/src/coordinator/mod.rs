@@ -456,7 +456,9 @@ impl Coordinator {
             view.members.has_remote() && 2 * self.operations.len() > cx.config.shard_operations_max();
         // An answer to an earlier incarnation of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
-        let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
+        let unanswered = entry.operation.unanswered();
+        let wake = entry.wake;
+        let is_limited = entry.is_limited;
         // A put tolerates early wake-ups and usually ends first, so keeping its timer is cheaper than moving
         // it at each step.
         let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Timer);

@@ -78,7 +78,8 @@ impl Spread {
         settings: Settings,
         bytes: Option<usize>,
     ) -> Result<Self, Failure> {
-        let (me, state) = (cx.me.node, view.state());
+        let me = cx.me.node;
+        let state = view.state();
         if flaw!(cx.config, refuses_for_remote_backlog)
             && list.remote.iter().any(|&node| view.members.is_link_full(node, Traffic::Values, 0))
         {
@@ -401,7 +402,8 @@ fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> Sma
 
 /// The owners in other sites that can take the write now. The rest get a hint, and no fallback.
 fn remote_targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<[Target; 4]> {
-    let (members, bytes) = (view.members, options.bytes.unwrap_or(0));
+    let members = view.members;
+    let bytes = options.bytes.unwrap_or(0);
     let takes = |&node: &NodeId| {
         members.is_up(node)
             && members.is_responsive(node)

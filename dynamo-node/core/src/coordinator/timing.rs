@@ -83,11 +83,14 @@ impl Rounds {
         {
             self.since = Some(cx.now.monotonic);
             self.distance_ms += self.link_ms;
-            (self.disk_us, self.network_us) = (timing.disk_us, timing.network_us);
+            self.disk_us = timing.disk_us;
+            self.network_us = timing.network_us;
         }
         // A proposer goes on with its next batch, which has only queued so far.
         if cx.timing.has_answered {
-            (self.since, self.disk_us, self.network_us) = (Some(cx.now.monotonic), 0, 0);
+            self.since = Some(cx.now.monotonic);
+            self.disk_us = 0;
+            self.network_us = 0;
         }
     }
 }

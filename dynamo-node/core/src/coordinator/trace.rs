@@ -98,7 +98,9 @@ impl TraceLog {
             (_, ReadValidity::LostData) => Some("lost data"),
             (_, ReadValidity::Fallback) => Some("fallback replica"),
         };
-        let (same, counts, note) = (traced_read.same, traced_read.counts, note.map(str::to_owned));
+        let same = traced_read.same;
+        let counts = traced_read.counts;
+        let note = note.map(str::to_owned);
         self.note(now, node, || TraceStep::Answered { clock, dots, same, counts, note });
     }
 
@@ -191,7 +193,8 @@ impl TraceLog {
         self.unresponsive(cx.now);
         let Some(state) = self.0.take() else { return };
         let TraceState { events, end: Some((caller, result)), .. } = *state else { return };
-        let (coordinator, owners) = (cx.me.node, owners.to_vec());
+        let coordinator = cx.me.node;
+        let owners = owners.to_vec();
         let trace = Trace { coordinator, owners, needed, events, result };
         cx.answer(caller, view.state().version, Ok(Answer::Traced(Box::new(trace))));
     }

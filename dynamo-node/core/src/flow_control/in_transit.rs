@@ -52,8 +52,12 @@ mod tests {
     /// Sends over a link that carries `per_ms` units a millisecond. Returns how many arrive in the tenth
     /// second, and the longest queue before the link in that second.
     fn transfer(round_trip_ms: u64, per_ms: usize) -> (usize, usize) {
-        let (mut transit, mut link) = (InTransit::default(), VecDeque::new());
-        let (mut in_flight, mut queued, mut queued_max, mut arrived) = (0, 0, 0, 0);
+        let mut transit = InTransit::default();
+        let mut link = VecDeque::new();
+        let mut in_flight = 0;
+        let mut queued = 0;
+        let mut queued_max = 0;
+        let mut arrived = 0;
         for ms in 0..10_000 {
             let now = Instant(ms * 1_000);
             if let Some((_, amount)) = link.pop_front_if(|(due, _)| *due <= ms) {
@@ -62,7 +66,8 @@ mod tests {
                 arrived += if ms >= 9_000 { amount } else { 0 };
             }
             let more = transit.window(now, 500, 8_000).saturating_sub(in_flight);
-            (in_flight, queued) = (in_flight + more, queued + more);
+            in_flight += more;
+            queued += more;
             assert!(queued <= 2 * 500, "while the window opens: {queued}");
             queued_max = if ms >= 9_000 { queued_max.max(queued) } else { 0 };
             let sent = queued.min(per_ms);

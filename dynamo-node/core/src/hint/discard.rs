@@ -50,7 +50,8 @@ impl Discard {
     /// The other owners that must acknowledge this row, and their quorum. `None`: too few are up, so the hint
     /// is kept.
     pub(super) fn confirmers(&mut self, view: View<'_>, row: &Row) -> Option<(Vec<NodeId>, Tallies)> {
-        let (list, state) = (view.handoff_list(row), view.state());
+        let list = view.handoff_list(row);
+        let state = view.state();
         let answers = |node: &NodeId| *node != self.0.owner && view.members.is_up(*node);
         let others: Vec<NodeId> = list.holders.iter().copied().filter(answers).collect();
         let mut tallies = Tallies::new(&list.lists, |list| state.handoff_quorum(list, row.bucket()));

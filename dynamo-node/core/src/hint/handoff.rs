@@ -153,11 +153,9 @@ impl Handoff {
 
     pub(super) fn read_next_page(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.is_reading = true;
-        let (owner, after, mut limit) = (
-            self.owner,
-            self.cursor.clone(),
-            cx.page_records(cx.config.handoff_window).min(self.slow_start_space()),
-        );
+        let owner = self.owner;
+        let after = self.cursor.clone();
+        let mut limit = cx.page_records(cx.config.handoff_window).min(self.slow_start_space());
         if let rate @ 1.. = self.bytes_per_second(view) {
             // Half a second's worth. The first page shows how large hints are.
             let fitting = self.hint_bytes.map_or(1, |bytes| rate / 2 / bytes.max(1));
@@ -179,9 +177,11 @@ impl Handoff {
     /// Whether to read the next page now.
     pub(super) fn has_space(&mut self, cx: &Context<'_>, view: View<'_>) -> bool {
         let bytes_per_second = self.bytes_per_second(view);
-        let (now, in_flight) = (cx.now.monotonic, self.sent.len() + self.deleting.len());
+        let now = cx.now.monotonic;
+        let in_flight = self.sent.len() + self.deleting.len();
         let before_page = |pages: usize| cx.config.handoff_window.saturating_mul(pages - 1);
-        let (local, max) = (before_page(PAGES_IN_FLIGHT), before_page(PAGES_IN_FLIGHT_MAX));
+        let local = before_page(PAGES_IN_FLIGHT);
+        let max = before_page(PAGES_IN_FLIGHT_MAX);
         !self.is_reading
             && !self.is_at_end
             && self.slow_start_space() > 0
@@ -196,7 +196,8 @@ impl Handoff {
         self.last_progress_at = cx.now.monotonic;
         self.is_at_end = hints.is_empty();
         self.cursor = hints.last().map(|(row, ..)| row.clone()).or(self.cursor.take());
-        let (count, mut page_bytes) = (hints.len() as u64, 0);
+        let count = hints.len() as u64;
+        let mut page_bytes = 0;
         for (row, record, purge_epoch) in hints {
             let Some(record) = record else {
                 self.skip_unreadable(cx, view, row);
@@ -217,7 +218,8 @@ impl Handoff {
             let fallbacks = fallbacks.collect();
             let epoch = view.placed(&row).epoch;
             let op = cx.ids.operation();
-            let (encoded, durability) = (Encoded::of(&record), Durability::Synced);
+            let encoded = Encoded::of(&record);
+            let durability = Durability::Synced;
             let hash = encoded.hash();
             page_bytes += encoded.bytes().len() as u64;
             self.sent.insert(
@@ -441,7 +443,8 @@ fn as_owner(node: NodeId) -> Target {
 
 /// The targets for a leaving node's hint: the owners, with a fallback for each that is down.
 fn leaver_targets(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Target> {
-    let (state, members) = (view.state(), view.members);
+    let state = view.state();
+    let members = view.members;
     let takes = |node: NodeId| {
         let is_owner = list.holders.contains(&node);
         members.is_not_down(node)

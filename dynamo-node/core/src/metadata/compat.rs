@@ -22,9 +22,12 @@ impl ClusterState {
     /// The cluster-wide settings.
     pub fn config(&self) -> ClusterConfig {
         let mut config = ClusterConfig::default();
-        (config.r, config.w) = (self.quorum.r(), self.quorum.w());
-        (config.strict, config.durability) = (self.strict, self.durability);
-        (config.value_bytes_max, config.siblings_max) = (self.value_bytes_max, self.siblings_max);
+        config.r = self.quorum.r();
+        config.w = self.quorum.w();
+        config.strict = self.strict;
+        config.durability = self.durability;
+        config.value_bytes_max = self.value_bytes_max;
+        config.siblings_max = self.siblings_max;
         config.background = Some(self.background());
         config.no_primary_zones = Some(self.no_primary_zones.clone());
         config.local_quorums = Some(self.local_quorums);

@@ -163,7 +163,8 @@ mod tests {
             for one in &enough {
                 for other in &enough {
                     let is_intact = |&node: &usize| {
-                        let (first, second) = (one.0[node], other.0[node]);
+                        let first = one.0[node];
+                        let second = other.0[node];
                         first.is_some() && second.is_some() && first != Some(true) && second != Some(true)
                     };
                     assert!((0..voters as usize).any(|node| is_intact(&node)), "{one:?} {other:?}");

@@ -361,7 +361,8 @@ impl ClusterState {
         epoch: Option<&u64>,
         moving: Option<&'a Moving>,
     ) -> Placed<'a> {
-        let (current, epoch) = (self.ring.owners(partition), epoch.copied().unwrap_or(1));
+        let current = self.ring.owners(partition);
+        let epoch = epoch.copied().unwrap_or(1);
         match moving {
             Some(moving) if moving.phase != Phase::Old => {
                 let resizes = self.is_resize(current, &moving.next);

@@ -52,7 +52,9 @@ impl PackedLists {
     /// Decodes the lists, and maps each through `entry`. `None` if the bytes are malformed or `entry` rejects
     /// one.
     fn read<T>(&self, entry: impl Fn(u64, Vec<NodeId>) -> Option<T>) -> Option<Vec<T>> {
-        let (mut bytes, mut nodes, mut entries) = (self.0.as_ref(), Vec::new(), Vec::new());
+        let mut bytes = self.0.as_ref();
+        let mut nodes = Vec::new();
+        let mut entries = Vec::new();
         while !bytes.is_empty() {
             let label = read(&mut bytes)?;
             let length = usize::try_from(read(&mut bytes)?).ok().filter(|length| *length <= bytes.len())?;
@@ -89,7 +91,8 @@ fn write(bytes: &mut Vec<u8>, mut number: u64) {
 
 #[inline]
 fn read(bytes: &mut &[u8]) -> Option<u64> {
-    let (mut number, mut shift) = (0, 0);
+    let mut number = 0;
+    let mut shift = 0;
     loop {
         let &byte = bytes.split_off_first()?;
         number |= u64::from(byte & 0x7f).checked_shl(shift)?;
@@ -147,7 +150,8 @@ impl Pack for BTreeMap<PartitionId, Moving> {
 
     fn unpack(packed: PackedLists) -> Option<Self> {
         let moving = |label: u64, next| {
-            let (partition, phase) = (label / PHASES.len() as u64, label % PHASES.len() as u64);
+            let partition = label / PHASES.len() as u64;
+            let phase = label % PHASES.len() as u64;
             let phase = *PHASES.get(usize::try_from(phase).ok()?)?;
             Some((PartitionId(partition.try_into().ok()?), Moving { next, phase }))
         };
@@ -161,7 +165,8 @@ impl Pack for Vec<RingChange> {
 
     fn pack(&self) -> Self::Packed {
         let pack = |change: &RingChange| {
-            let (author, changes) = (change.author.clone(), change.changes.clone());
+            let author = change.author.clone();
+            let changes = change.changes.clone();
             let lists =
                 PackedLists::by_partition(change.before.iter().map(|(partition, list)| (partition, list)));
             (RingChange { author, changes, before: Vec::new(), ..*change }, lists)

@@ -66,7 +66,8 @@ impl Quorums {
             // Its client meant a share of the cluster's N, such as a majority, and must not get fewer replicas either.
             Source::Request => count.min(n).max(cluster.scale(count, n)),
         };
-        let (r, w) = (count(self.r, nominal.r(), resized.r()), count(self.w, nominal.w(), resized.w()));
+        let r = count(self.r, nominal.r(), resized.r());
+        let w = count(self.w, nominal.w(), resized.w());
         resized.with(Some(r), Some(w)).unwrap_or(resized)
     }
 }
@@ -136,7 +137,9 @@ impl ClusterState {
     /// R and W of the cluster, of every bucket, and of consensus.
     fn settings(&self, list: &[NodeId]) -> impl Iterator<Item = (u8, u8)> + use<'_> {
         let quorum = self.quorum_of(list);
-        let (r, w, majority) = (quorum.r(), quorum.w(), quorum.n() / 2 + 1);
+        let r = quorum.r();
+        let w = quorum.w();
+        let majority = quorum.n() / 2 + 1;
         let of_buckets =
             self.buckets.values().map(move |bucket| (bucket.r.unwrap_or(r), bucket.w.unwrap_or(w)));
         let of_consensus = self.has_consensus().then_some((majority, majority));

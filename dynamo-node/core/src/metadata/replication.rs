@@ -66,7 +66,8 @@ impl ClusterState {
 
     /// Updates the replication factor after an operation has ended and been added to the history.
     pub(super) fn end_resize(&mut self, operation: OperationId, is_cancelled: bool) {
-        let (replication, lists) = (&mut self.replication, self.ring.lists());
+        let replication = &mut self.replication;
+        let lists = self.ring.lists();
         if is_cancelled {
             replication.other_factors.retain(|&n| lists.iter().any(|list| list.len() == usize::from(n)));
         } else {

@@ -109,7 +109,8 @@ impl ClusterState {
         let mut moves = BTreeMap::new();
         let mut before = Vec::new();
         for partition in self.partitions.iter() {
-            let (old, new) = (self.ring.owners(partition), change.ring.owners(partition));
+            let old = self.ring.owners(partition);
+            let new = change.ring.owners(partition);
             if old != new {
                 moves.insert(partition, Moving { next: new.to_vec(), phase: Phase::Old });
                 before.push((partition, old.to_vec()));
@@ -430,7 +431,8 @@ impl ClusterState {
     pub(crate) fn reorder(&mut self, ring: Ring, author: &Author, at_ms: u64) {
         let changed = self.partitions.iter().filter(|&at| self.ring.owners(at) != ring.owners(at));
         let before = changed.map(|at| (at, self.ring.owners(at).to_vec())).collect();
-        (self.ring, self.ring_version) = (ring, self.version);
+        self.ring = ring;
+        self.ring_version = self.version;
         self.push_history(RingChange {
             ring_version: self.version,
             at_ms,

@@ -235,7 +235,8 @@ pub(crate) fn accept_if_newer(
 ) -> Option<Arc<ClusterMetadata>> {
     // Skip the expensive hash. It only distinguishes forks at the same version, of which neither is newer.
     let unhashed = |metadata: &ClusterMetadata| Base { version_id: metadata.state.version_id(), hash: 0 };
-    let (theirs, metadata) = (unhashed(&newer), metadata.map(|metadata| (metadata, unhashed(metadata))));
+    let theirs = unhashed(&newer);
+    let metadata = metadata.map(|metadata| (metadata, unhashed(metadata)));
     let belongs = newer.state.cluster == me.cluster && newer.state.members.contains_key(&me.node);
     let relation = compare(metadata, Some(theirs), &newer.state.ancestors);
     (belongs && relation == Relation::TheirsIsNewer).then_some(newer)
@@ -326,7 +327,8 @@ pub(crate) fn compare(
             _ => Relation::Same,
         };
     };
-    let (mine, other) = (ours.version_id, theirs.version_id);
+    let mine = ours.version_id;
+    let other = theirs.version_id;
     let has_branched_after = |ancestors: &[VersionId], of: VersionId| {
         ancestors.iter().any(|at| at.lineage == of.lineage && at.version >= of.version)
     };

@@ -252,7 +252,9 @@ impl Proposer {
         if matches!(self.stage, ProposerState::Accepting { .. }) {
             self.resend_ms = (self.resend_ms * 2).min(RESEND_MS_MAX);
         }
-        let (op, base, ballot) = (self.op, self.base, self.ballot);
+        let op = self.op;
+        let base = self.base;
+        let ballot = self.ballot;
         for &voter in self.voter_set.voters.iter().filter(|&&voter| self.response_of(voter).is_none()) {
             let message = match &self.stage {
                 ProposerState::Preparing { .. } => Consensus::Prepare { op, base, ballot },

@@ -43,7 +43,8 @@ struct Scheduled {
 impl Relocation {
     /// Drafts the version with the changed addresses, if an attempt is due.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<ClusterState> {
-        let (state, now) = (view.state(), cx.now.monotonic);
+        let state = view.state();
+        let now = cx.now.monotonic;
         let own = state.members.get(&cx.me.node)?;
         let has_moved = own.address != cx.me.address;
         let mut moved = view.members.addresses.moved();

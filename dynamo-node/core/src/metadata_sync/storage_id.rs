@@ -50,7 +50,9 @@ impl StorageIdRegistration {
         durable_state: &mut DurableState,
         view: View<'_>,
     ) -> Option<ClusterState> {
-        let (me, state, now) = (cx.me.node, view.state(), cx.now.monotonic);
+        let me = cx.me.node;
+        let state = view.state();
+        let now = cx.now.monotonic;
         let persisted = durable_state.submitted()?;
         // Wait until the last submitted version is synced.
         let is_synced = persisted.metadata.state.version_id() == state.version_id();

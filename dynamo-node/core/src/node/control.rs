@@ -114,7 +114,8 @@ impl Node {
 
     /// Samples background work; `None` outside a cluster. Rates are measured between calls, so call it regularly with a fresh status.
     pub fn sample_background(&mut self, now: Now, status: &NodeReport) -> Option<BackgroundStatus> {
-        let (view, now) = (view!(self)?, now.monotonic);
+        let view = view!(self)?;
+        let now = now.monotonic;
         let readings = [
             background::rebuild(view, status),
             background::handoff(view, status),

@@ -21,7 +21,8 @@ impl Node {
     /// Runs after every tick, and checks that a restart would forget nothing that safety needs.
     pub(super) fn check_durable_state(&mut self, effects: &mut Effects) {
         let (Some(view), Some(persisted)) = (view!(self), self.durable_state.submitted()) else { return };
-        let (active, stored) = (view.state(), &persisted.metadata.state);
+        let active = view.state();
+        let stored = &persisted.metadata.state;
         let keeps_promise = persisted
             .vote
             .as_ref()

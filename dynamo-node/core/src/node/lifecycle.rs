@@ -27,7 +27,8 @@ impl Node {
             let mut cx = cx!(self, now, effects);
             let storage_id = Some(cx.entropy.draw_u64());
             let mark_lost = |persisted: &mut PersistentState| {
-                (persisted.lacks_data, persisted.storage_id) = (true, storage_id);
+                persisted.lacks_data = true;
+                persisted.storage_id = storage_id;
             };
             self.durable_state.change(&mut cx, mark_lost, AfterSync::Nothing);
         }
@@ -112,7 +113,8 @@ impl Node {
     /// Makes a metadata version current, and notifies every module.
     fn activate_metadata(&mut self, now: Now, metadata: Arc<ClusterMetadata>, effects: &mut Effects) {
         let before = self.metadata.take();
-        let (state, me) = (&metadata.state, self.me.node);
+        let state = &metadata.state;
+        let me = self.me.node;
         let others = state.members.keys().copied().filter(|&node| node != me);
         self.members.liveness.watch(others, now.monotonic);
         self.members.on_members_changed(&metadata.state);

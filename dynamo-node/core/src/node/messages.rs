@@ -225,7 +225,8 @@ impl Node {
                 self.advance_anti_entropy(now, effects);
             }
             Body::AntiEntropy(message) => {
-                let (transfers, me) = (&self.transfers, self.me.node);
+                let transfers = &self.transfers;
+                let me = self.me.node;
                 let is_fill = matches!(message, AntiEntropyMessage::Roots { is_fill: true, .. });
                 let has_complete_copy = |partition| {
                     // A new owner relies on its sources for votes too (rule P17).

@@ -124,8 +124,8 @@ impl ShardScope<'_> {
     /// Runs a coordinator or replica handler, then delivers the messages that it sent to this node.
     #[inline]
     pub(super) fn run(&mut self, handler: impl FnOnce(&mut Coordinator, &mut Context<'_>, Option<View<'_>>)) {
-        let (Shard { coordinator, pending, ids, local_messages, report, .. }, node) =
-            (&mut *self.shard, self.node);
+        let Shard { coordinator, pending, ids, local_messages, report, .. } = &mut *self.shard;
+        let node = self.node;
         report.is_new = true;
         let mut cx = Context {
             now: self.now,
@@ -193,7 +193,8 @@ impl ShardScope<'_> {
     }
 
     fn begin(&mut self, call: CallId, request: Request, intake: Intake) {
-        let (caller, has_left) = (Caller::Client(call), self.node.has_left);
+        let caller = Caller::Client(call);
+        let has_left = self.node.has_left;
         self.run(|coordinator, cx, view| {
             let Some(view) = view else {
                 let node = cx.name();
@@ -340,12 +341,14 @@ impl Node {
         effects: &mut Effects,
     ) -> Option<Input> {
         let Some(id) = input.shard(self.config.shards) else { return Some(input) };
-        let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
+        let mut shards = self.lend_shards();
+        let mut entropy = self.entropy.clone();
         let remaining = match shards.get_mut(id.index()) {
             Some(shard) => shard.handle(self, &mut entropy, now, input, effects),
             None => Some(input),
         };
-        (self.shards, self.entropy) = (shards, entropy);
+        self.shards = shards;
+        self.entropy = entropy;
         remaining
     }
 
@@ -357,11 +360,13 @@ impl Node {
         effects: &mut Effects,
         work: impl FnOnce(ShardScope<'_>),
     ) {
-        let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
+        let mut shards = self.lend_shards();
+        let mut entropy = self.entropy.clone();
         if let Some(shard) = shards.get_mut(id.index()) {
             work(ShardScope { shard, node: self, entropy: &mut entropy, now, effects, disk_us: 0 });
         }
-        (self.shards, self.entropy) = (shards, entropy);
+        self.shards = shards;
+        self.entropy = entropy;
         self.take_reports(now);
     }
 

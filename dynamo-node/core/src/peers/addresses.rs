@@ -47,7 +47,8 @@ impl AddressHistory {
         let is_flip = self.previous == Some(address) && now.since_ms(self.since) < HISTORY_EXPIRY_MS;
         self.flips = if is_flip { self.flips + 1 } else { 0 };
         self.previous = Some(self.current);
-        (self.current, self.since) = (address, now);
+        self.current = address;
+        self.since = now;
         self.flips == CLONE_FLIPS
     }
 }

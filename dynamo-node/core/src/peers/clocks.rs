@@ -64,8 +64,10 @@ impl Clocks {
     }
 
     pub(crate) fn ask(&mut self, cx: &mut Context<'_>, node: NodeId) {
-        let (peer, op) = (self.peers.entry(node).or_default(), cx.ids.operation());
-        (peer.asked_at, peer.awaited) = (cx.now.monotonic, Some(op));
+        let peer = self.peers.entry(node).or_default();
+        let op = cx.ids.operation();
+        peer.asked_at = cx.now.monotonic;
+        peer.awaited = Some(op);
         cx.send(node, Body::AskClock(op));
     }
 

@@ -51,7 +51,8 @@ impl Distances {
     }
 
     pub(super) fn find_farthest(&mut self, members: impl Iterator<Item = NodeId>, remote: &BTreeSet<NodeId>) {
-        (self.farthest_ms, self.quorum_rtt_ms) = (0, 0);
+        self.farthest_ms = 0;
+        self.quorum_rtt_ms = 0;
         for node in members {
             let ms = self.round_trip_ms(node);
             self.farthest_ms = self.farthest_ms.max(ms);

@@ -204,7 +204,8 @@ impl LivenessTable {
     /// Returns false if the node is not monitored.
     pub(super) fn on_probe_sent(&mut self, node: NodeId, now: Instant) -> bool {
         let Some(peer) = self.peers.get_mut(&node) else { return false };
-        (peer.last_probe, peer.unanswered_since) = (now, peer.unanswered_since.or(Some(now)));
+        peer.last_probe = now;
+        peer.unanswered_since = peer.unanswered_since.or(Some(now));
         true
     }
 

@@ -94,7 +94,8 @@ impl Members {
     }
 
     fn record_own_delay(&mut self, cx: &Context<'_>) {
-        let (now, delay_ms) = (cx.now.monotonic, self.schedule.overdue_ms(cx.now.monotonic));
+        let now = cx.now.monotonic;
+        let delay_ms = self.schedule.overdue_ms(cx.now.monotonic);
         self.responses.on_own_delay(self.me, now, delay_ms, delay_ms > cx.config.ping_interval_ms);
         if delay_ms >= LONG_PAUSE_MS {
             self.schedule.resumed = now;
@@ -136,9 +137,11 @@ impl Members {
         state: &ClusterState,
         awaited: impl Iterator<Item = NodeId>,
     ) {
-        let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
+        let now = cx.now.monotonic;
+        let interval_ms = cx.config.ping_interval_ms;
         let (round_ms, probes_max) = if now < self.schedule.active_until {
-            let (peers, most) = (state.members.len().saturating_sub(1), cx.config.probes_max.div_ceil(4));
+            let peers = state.members.len().saturating_sub(1);
+            let most = cx.config.probes_max.div_ceil(4);
             let probes = if peers <= most {
                 most
             } else {
@@ -208,7 +211,8 @@ impl Members {
             self.set_lacks_votes(from, reply.lacks_votes);
             self.integrity.insert(from, reply.integrity);
         }
-        let (now, sent) = (cx.now.monotonic, reply.map(|reply| Instant(reply.sent_us)));
+        let now = cx.now.monotonic;
+        let sent = reply.map(|reply| Instant(reply.sent_us));
         let ProbeReply { disk_ms, queue_ms, .. } = reply.unwrap_or_default();
         // Probes overtake queued values. Between sites, a queue is no fault of the node.
         let queue_ms = if self.is_far(from) { 0 } else { queue_ms.max(self.queueing_ms(from)) };

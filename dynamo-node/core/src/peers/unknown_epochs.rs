@@ -89,7 +89,8 @@ impl UnknownEpochs {
     }
 
     fn ask_witnesses(&mut self, cx: &mut Context<'_>, state: &ClusterState, liveness: &LivenessTable) {
-        let (me, mut requests) = (cx.me.node, BTreeMap::<NodeId, Vec<_>>::new());
+        let me = cx.me.node;
+        let mut requests = BTreeMap::<NodeId, Vec<_>>::new();
         for &partition in &self.partitions {
             if is_orphaned(state, me, partition) || (self.rounds > 0 && state.placed(partition).is_holder(me))
             {

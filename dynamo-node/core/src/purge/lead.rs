@@ -142,7 +142,9 @@ impl Lead {
         let limit = limit.min(cx.config.reap_rows.saturating_sub(self.rows.len()));
         let query = StoreQuery::Garbage { arc: view.arc(partition), after, limit, wall: cx.now.wall };
         cx.query(query, Pending::Purge(PurgeStep::Garbage { partition, limit }));
-        (self.stage, self.attempts, self.sent_at) = (LeadState::Find, 0, cx.now.monotonic);
+        self.stage = LeadState::Find;
+        self.attempts = 0;
+        self.sent_at = cx.now.monotonic;
     }
 
     /// Adds a page to the batch. After the last page, starts the protocol, or ends if the batch is empty.
@@ -304,7 +306,8 @@ impl Lead {
     }
 
     fn send_requests(&self, cx: &mut Context<'_>) {
-        let (op, partition) = (self.op, self.partition);
+        let op = self.op;
+        let partition = self.partition;
         let request = match self.stage {
             LeadState::Paused | LeadState::Find | LeadState::Done => return,
             LeadState::Gather(epoch) | LeadState::Raise(epoch) | LeadState::Confirm(epoch) => {

@@ -28,7 +28,8 @@ pub(crate) fn status(
 ) -> BackgroundStatus {
     let settings = view.state().background();
     let mut status = BackgroundStatus::new(view.members.me, name.clone());
-    (status.percent, status.p99_us) = (throttle.percent, throttle.p99_us);
+    status.percent = throttle.percent;
+    status.p99_us = throttle.p99_us;
     status.limit = match throttle.limit {
         pacing::Limit::None => Limit::Hardware,
         pacing::Limit::Maximum => Limit::Maximum { percent: throttle.percent },
@@ -53,7 +54,8 @@ pub(crate) fn status(
 
 pub(crate) fn rebuild(view: View<'_>, status: &NodeReport) -> Option<(Job, Reading)> {
     let rebuild = view.members.replicas.rebuild()?;
-    let (done, total) = (u64::from(rebuild.partitions_done), u64::from(rebuild.partitions_total));
+    let done = u64::from(rebuild.partitions_done);
+    let total = u64::from(rebuild.partitions_total);
     let mut job = Job::new(JobKind::Rebuild, total.saturating_sub(done));
     job.senders = other_owners(view, &status.lacking);
     if status.comparisons.is_empty() {
@@ -84,7 +86,8 @@ pub(crate) fn transfer(
     is_rate_limited: bool,
     now: Instant,
 ) -> Option<(Job, Reading)> {
-    let (state, me) = (view.state(), view.members.me);
+    let state = view.state();
+    let me = view.members.me;
     let moves = state.transition.as_ref()?.moves.iter();
     let incoming: Vec<PartitionId> = moves
         .filter(|(_, moving)| moving.phase != Phase::Handover && moving.next.contains(&me))
@@ -96,7 +99,9 @@ pub(crate) fn transfer(
     }
     let mut job = Job::new(JobKind::Transfer, incoming.len() as u64);
     job.senders = other_owners(view, &incoming);
-    let (mut received, mut is_filling, mut is_blocked) = (0, false, false);
+    let mut received = 0;
+    let mut is_filling = false;
+    let mut is_blocked = false;
     for transfer in transfers.show(view, me, now, bytes_per_partition(view)) {
         is_filling |= transfer.stage == TransferStage::Filling;
         is_blocked |= matches!(transfer.stage, TransferStage::Stalled { .. });
@@ -113,7 +118,8 @@ pub(crate) fn transfer(
     } else if is_blocked && !is_filling {
         job.limit = unreachable(view, &job.senders);
     }
-    let (counters, left) = (&status.counters, (job.remaining * PARTS).saturating_sub(received));
+    let counters = &status.counters;
+    let left = (job.remaining * PARTS).saturating_sub(received);
     Some((
         job,
         Reading { records: counters.transferred_records, bytes: Some(counters.transferred_bytes), left },

@@ -82,7 +82,9 @@ fn report(
     query: Query,
     found: Option<Found>,
 ) -> QueryResult {
-    let (state, me, now) = (view.state(), cx.me.node, cx.now.monotonic);
+    let state = view.state();
+    let me = cx.me.node;
+    let now = cx.now.monotonic;
     let staged = || -> Vec<Change> { state.staged.iter().map(|staged| staged.change.clone()).collect() };
     Ok(match (query, found) {
         (Query::Map, _) => Report::Map(Box::new(state.to_map())),

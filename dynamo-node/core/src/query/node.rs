@@ -18,11 +18,13 @@ pub(super) fn status(
     sources: &Sources<'_>,
     hints: &[(NodeId, u64)],
 ) -> Box<NodeReport> {
-    let (now, members) = (cx.now.monotonic, view.members);
+    let now = cx.now.monotonic;
+    let members = view.members;
     let mut report = Box::<NodeReport>::default();
     for peer in members.liveness.iter() {
         let mut link = PeerLink::new(peer.node, view.state().name_of(peer.node));
-        (link.liveness, link.since_ms) = (peer.liveness, now.since_ms(peer.since));
+        link.liveness = peer.liveness;
+        link.since_ms = now.since_ms(peer.since);
         link.hints = hints.iter().find(|(owner, _)| *owner == peer.node).map_or(0, |&(_, count)| count);
         link.state_version = peer.version_id.map(|version_id| version_id.version);
         link.machines = members.addresses.machines_of(peer.node, now);

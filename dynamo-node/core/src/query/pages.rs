@@ -53,7 +53,8 @@ pub(super) fn conflicts_page(
     rows: Vec<(Row, ConflictNote)>,
     next: Option<&Row>,
 ) -> ConflictsPage {
-    let (state, me) = (view.state(), cx.me.node);
+    let state = view.state();
+    let me = cx.me.node;
     let is_served = |row: &Row| {
         // Skip deleted buckets, and old copies: the current owners report those keys.
         state.buckets.contains_key(&row.bucket()) && view.placed(row).readers().contains(&me)

@@ -129,7 +129,8 @@ impl Record {
     /// The record without these entries of its clock; those that own a sibling or a typed entry stay.
     #[must_use]
     pub fn without_entries(&self, actors: &[Actor]) -> Self {
-        let (mut record, owners) = (self.clone(), self.owning_actors());
+        let mut record = self.clone();
+        let owners = self.owning_actors();
         for &actor in actors {
             if !owners.contains(&actor) {
                 record.clock.forget(actor);

@@ -150,7 +150,8 @@ impl Record {
         if write.policy == ConflictPolicy::Lww || staying().next().is_none() {
             return Ok(());
         }
-        let (count, before) = (staying().count(), self.siblings.len());
+        let count = staying().count();
+        let before = self.siblings.len();
         let live = self.siblings.values().filter(|sibling| !sibling.is_expired(write.wall)).count();
         let [live, all] = [live, before].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
         if count == before && live >= bounds.siblings_max {

@@ -36,7 +36,8 @@ const FRESH: Actor = Actor(999);
 
 #[test]
 fn two_clients_through_one_coordinator_make_siblings() {
-    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    let mut record = Record::default();
+    let mut minter = Minter::new(Actor(1));
     record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     record.mint(write(2, CausalContext::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&record), ["\"milk\"", "\"eggs\""]);
@@ -44,7 +45,8 @@ fn two_clients_through_one_coordinator_make_siblings() {
 
 #[test]
 fn a_write_replaces_what_its_writer_saw_and_nothing_else() {
-    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    let mut record = Record::default();
+    let mut minter = Minter::new(Actor(1));
     record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let seen = record.past();
     record.mint(write(2, CausalContext::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
@@ -55,7 +57,8 @@ fn a_write_replaces_what_its_writer_saw_and_nothing_else() {
 /// The Redis gateway uses this to replace a connection's own write while keeping its siblings.
 #[test]
 fn a_never_retried_write_can_be_replaced_by_request_id_alone() {
-    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    let mut record = Record::default();
+    let mut minter = Minter::new(Actor(1));
     record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let before = record.clone();
     let past = CausalContext { requests: [RequestId(1)].into_iter().collect(), ..CausalContext::default() };
@@ -66,7 +69,8 @@ fn a_never_retried_write_can_be_replaced_by_request_id_alone() {
 
 #[test]
 fn a_retry_is_written_once() {
-    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    let mut record = Record::default();
+    let mut minter = Minter::new(Actor(1));
     record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
         record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
@@ -86,7 +90,8 @@ fn a_retry_is_written_once() {
 /// would resurrect the value.
 #[test]
 fn a_late_duplicate_of_a_deleted_write_stays_deleted() {
-    let (mut at_a, mut at_b) = (Record::default(), Record::default());
+    let mut at_a = Record::default();
+    let mut at_b = Record::default();
     at_a.mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE)
         .unwrap();
     let mut minter_b = Minter::new(Actor(2));
@@ -102,8 +107,10 @@ fn a_late_duplicate_of_a_deleted_write_stays_deleted() {
 /// only its superseded ids do. Found by simulator seed 1083.
 #[test]
 fn a_duplicate_is_recognised_after_two_replacements() {
-    let (mut at_n1, mut at_n3) = (Record::default(), Record::default());
-    let (mut minter_n1, mut minter_n3) = (Minter::new(Actor(1)), Minter::new(Actor(3)));
+    let mut at_n1 = Record::default();
+    let mut at_n3 = Record::default();
+    let mut minter_n1 = Minter::new(Actor(1));
+    let mut minter_n3 = Minter::new(Actor(3));
     at_n1.mint(write(1, CausalContext::default(), "milk"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
     at_n3.mint(write(1, CausalContext::default(), "milk"), &mut minter_n3, FRESH, &Bounds::NONE).unwrap();
     at_n1.mint(write(2, at_n1.past(), "eggs"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
@@ -116,8 +123,10 @@ fn a_duplicate_is_recognised_after_two_replacements() {
 /// The clock alone would make it a sibling of its successor.
 #[test]
 fn context_deduplicates_a_retry_replaced_on_another_node() {
-    let (mut at_a, mut at_b) = (Record::default(), Record::default());
-    let (mut minter_a, mut minter_b) = (Minter::new(Actor(1)), Minter::new(Actor(2)));
+    let mut at_a = Record::default();
+    let mut at_b = Record::default();
+    let mut minter_a = Minter::new(Actor(1));
+    let mut minter_b = Minter::new(Actor(2));
     at_a.mint(write(1, CausalContext::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
     let seen = at_a.past();
     at_a.mint(write(2, seen, "eggs"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
@@ -134,7 +143,8 @@ fn context_deduplicates_a_retry_replaced_on_another_node() {
 /// (backwards).
 #[test]
 fn request_ids_survive_a_clock_jump() {
-    let (mut record, mut duplicate) = (Record::default(), Record::default());
+    let mut record = Record::default();
+    let mut duplicate = Record::default();
     let mut minter = Minter::new(Actor(1));
     record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     duplicate
@@ -172,7 +182,8 @@ fn last_writer_wins_in_either_merge_order() {
         wall: Timestamp(wall),
         ..write(request, CausalContext::default(), if wall == 5 { "old" } else { "new" })
     };
-    let (mut left, mut right) = (Record::default(), Record::default());
+    let mut left = Record::default();
+    let mut right = Record::default();
     left.mint(lww(1, 5), &mut Minter::new(Actor(9)), FRESH, &Bounds::NONE).unwrap();
     right.mint(lww(2, 6), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&merged(&left, &right)), ["\"new\""]);
@@ -212,7 +223,8 @@ fn an_expired_sibling_is_hidden_and_still_there() {
 /// so it must succeed with a limit of one.
 #[test]
 fn replacing_a_duplicate_is_allowed_at_the_sibling_limit() {
-    let (mut at_a, mut at_b) = (Record::default(), Record::default());
+    let mut at_a = Record::default();
+    let mut at_b = Record::default();
     let mut minter_a = Minter::new(Actor(1));
     at_a.mint(write(1, CausalContext::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
     at_b.mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE)
@@ -228,7 +240,8 @@ fn replacing_a_duplicate_is_allowed_at_the_sibling_limit() {
 /// could resurrect the deleted value.
 #[test]
 fn a_tombstone_keeps_truncated_clock_entries() {
-    let (mut cut, mut deleted) = (Record::default(), Record::default());
+    let mut cut = Record::default();
+    let mut deleted = Record::default();
     cut.mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE)
         .unwrap();
     deleted.merge(&cut);

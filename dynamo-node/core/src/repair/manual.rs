@@ -30,7 +30,8 @@ impl ManualRepair {
     /// Starts a repair. Fails if the scope names an unreachable peer, or a partition or peer that is not
     /// shared.
     pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<Self, Failure> {
-        let (state, me) = (view.state(), cx.me.node);
+        let state = view.state();
+        let me = cx.me.node;
         let mut remaining: BTreeMap<NodeId, BTreeSet<PartitionId>> = BTreeMap::new();
         let is_in_scope = |partition: &PartitionId| scope.partition.is_none_or(|only| only == *partition);
         for partition in state.served_by(me).filter(is_in_scope) {
@@ -123,7 +124,8 @@ impl ManualRepair {
 }
 
 fn empty_scope_reason(cx: &Context<'_>, view: View<'_>, scope: Scope) -> String {
-    let (me, name_of) = (&cx.me.name, |node| view.state().name_of(node));
+    let me = &cx.me.name;
+    let name_of = |node| view.state().name_of(node);
     match (scope.partition, scope.peer) {
         (Some(partition), Some(peer)) => {
             format!("{me} does not share partition {partition} with {}", name_of(peer))

@@ -210,8 +210,9 @@ impl Scrub {
         while let Some(&partition) = self.remaining.last() {
             if is_held(partition) {
                 self.stage = VerifyState::Reading { since: cx.now.monotonic };
-                let (arc, after, limit) =
-                    (view.arc(partition), self.after.clone(), cx.page_records(self.rows_max));
+                let arc = view.arc(partition);
+                let after = self.after.clone();
+                let limit = cx.page_records(self.rows_max);
                 let pending = Pending::Repair(RepairStep::Page { task: self.id });
                 return cx.query(StoreQuery::Verify { arc, after, limit }, pending);
             }

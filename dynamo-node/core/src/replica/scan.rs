@@ -84,7 +84,8 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, mut step: Box<ScanSt
         }
         Outcome::Query(Found::Roots(roots)) => {
             for (status, (root, purge_epoch)) in step.batch.partitions.iter_mut().zip(roots) {
-                (status.root, status.purge_epoch) = (Some(root), purge_epoch);
+                status.root = Some(root);
+                status.purge_epoch = purge_epoch;
             }
             if step.asked.detail == ScanDetail::Leaves(()) {
                 let spans = owned_ranges(view, &step.asked).map(Span::of).collect();
@@ -153,7 +154,8 @@ fn update_validity(view: View<'_>, batch: &mut ScanBatch) {
 fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
     step.rows += chunk.rows;
     step.bytes += chunk.bytes;
-    let (mut until, mut value_bytes) = (chunk.until, 0);
+    let mut until = chunk.until;
+    let mut value_bytes = 0;
     for mut entry in chunk.entries {
         if entry.row.token() > until || !step.asked.filter.matches(&entry.row) {
             continue;
@@ -227,10 +229,11 @@ fn is_full(step: &ScanStep) -> bool {
 
 /// `None`: nothing is left to read.
 fn next_query(view: View<'_>, step: &ScanStep) -> Option<StoreQuery> {
-    let (asked, limit) = (&step.asked, chunk_rows(step));
+    let asked = &step.asked;
+    let limit = chunk_rows(step);
     if asked.source == ScanSource::Hints {
-        let (range, partitions) =
-            (TokenRange { first: asked.first, last: asked.last }, view.state().partitions);
+        let range = TokenRange { first: asked.first, last: asked.last };
+        let partitions = view.state().partitions;
         return Some(StoreQuery::ScanHints { range, partitions, limit });
     }
     if !asked.leaves.is_empty() {

@@ -11,7 +11,8 @@ impl Ring {
     /// partition without one keeps its primary.
     #[must_use]
     pub(crate) fn without_primaries(&self, is_excluded: impl Fn(NodeId) -> bool) -> Self {
-        let (mut lists, mut counts) = (self.lists().to_vec(), BTreeMap::<NodeId, usize>::new());
+        let mut lists = self.lists().to_vec();
+        let mut counts = BTreeMap::<NodeId, usize>::new();
         lists
             .iter()
             .filter_map(|list| list.first())
@@ -29,7 +30,8 @@ impl Ring {
     /// Makes nodes that are eligible again first in their share of lists.
     #[must_use]
     pub(crate) fn with_primaries(&self, returns: impl Fn(NodeId) -> bool) -> Self {
-        let (mut lists, mut counts) = (self.lists().to_vec(), BTreeMap::<NodeId, usize>::new());
+        let mut lists = self.lists().to_vec();
+        let mut counts = BTreeMap::<NodeId, usize>::new();
         lists
             .iter()
             .filter_map(|list| list.first())

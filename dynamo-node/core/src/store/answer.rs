@@ -218,7 +218,8 @@ type Objects = Vec<(Row, Arc<Record>)>;
 /// Reads as many rows as fit in one message, and at least one. The requester asks again for the rest. Corrupt
 /// rows are returned separately, so that they do not block the others.
 fn held_many(store: &impl StoreView, rows: &[Row], limit: usize) -> (Objects, Vec<Row>) {
-    let (mut found, mut damaged): (Objects, Vec<Row>) = (Vec::new(), Vec::new());
+    let mut found: Objects = Vec::new();
+    let mut damaged: Vec<Row> = Vec::new();
     let mut bytes = 0;
     for row in rows {
         let record = match held(store, row) {
@@ -248,7 +249,8 @@ fn hints(
     partitions: Partitions,
 ) -> Result<Vec<Hint>, Corrupt> {
     let mut found: Vec<Hint> = Vec::new();
-    let (mut bytes, mut after) = (0, after.cloned());
+    let mut bytes = 0;
+    let mut after = after.cloned();
     while found.len() < limit && bytes < HINTS_BYTES_MAX {
         // Estimate how many fit from the average size so far, and at most double the page with each read.
         let each = bytes.checked_div(found.len()).unwrap_or_default().max(1);

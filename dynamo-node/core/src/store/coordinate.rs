@@ -74,7 +74,8 @@ impl Coordinate<'_> {
     }
 
     fn keep(self, store: &impl StoreView, object: Option<&Arc<Record>>, record: Arc<Record>) -> Done {
-        let (mut changes, mut encoded) = (Vec::new(), None);
+        let mut changes = Vec::new();
+        let mut encoded = None;
         if self.as_owner {
             put_object(store, self.row, object, &record, None, &mut changes)?;
             if let Some(Change::Object { encoded: stored, .. }) = changes.last() {

@@ -319,7 +319,8 @@ fn vote(store: &impl StoreView, row: &Row, motion: Motion) -> Done {
     let before = store.object(row)?;
     let mut record = before.as_deref().cloned().unwrap_or_default();
     record.vote(motion).map_err(|error| invalid_record(row, &error))?;
-    let (record, mut changes) = (Arc::new(record), Vec::new());
+    let record = Arc::new(record);
+    let mut changes = Vec::new();
     if !record.is_empty() {
         put_object(store, row, before.as_ref(), &record, None, &mut changes)?;
     }

@@ -62,7 +62,8 @@ fn fill(
 ) -> Result<Option<NextPage>, Corrupt> {
     let at_until = || request.until.clone().map(|until| NextPage { after: Some(until), bytes_min: 0 });
     let mut after = request.after.clone();
-    let (mut rows_left, mut bytes_left) = (request.rows_max.max(1), request.bytes_max.max(1));
+    let mut rows_left = request.rows_max.max(1);
+    let mut bytes_left = request.bytes_max.max(1);
     for (first, last) in request.spans.iter().map(|span| span.ends()) {
         if after.as_ref().is_some_and(|after| last < after.token()) {
             continue;
@@ -80,7 +81,9 @@ fn fill(
                 None if known.is_some() && known == store.hash_of(&row)? => {}
                 None => page.corrupt.push(row.clone()),
             }
-            (rows_left, bytes_left, after) = (rows_left - 1, bytes_left.saturating_sub(bytes), Some(row));
+            rows_left -= 1;
+            bytes_left = bytes_left.saturating_sub(bytes);
+            after = Some(row);
             if rows_left == 0 || bytes_left == 0 {
                 return Ok(Some(NextPage { after, bytes_min: 0 }));
             }

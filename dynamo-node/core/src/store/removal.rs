@@ -91,7 +91,8 @@ fn remove_object(row: &Row, before: Option<&Arc<Record>>, share: u128, changes: 
 
 /// Sets a leaf to the sum of its readable rows. Returns whether it was wrong.
 pub fn repair_leaf(leaf: u32, store: &impl StoreView) -> Result<(bool, Vec<Change>), StoreFailure> {
-    let (actual, expected) = (store.leaf(leaf), sum_of_leaf(store, leaf, |_| true)?);
+    let actual = store.leaf(leaf);
+    let expected = sum_of_leaf(store, leaf, |_| true)?;
     let delta = expected.wrapping_sub(actual);
     let changes = if delta == 0 { Vec::new() } else { vec![Change::Leaf { leaf, delta }] };
     Ok((delta != 0, changes))

@@ -23,7 +23,8 @@ pub struct Span {
 impl Span {
     /// The leaves that cover a token range.
     pub fn of(arc: TokenRange) -> Self {
-        let (first, last) = (leaf_of(arc.first), leaf_of(arc.last));
+        let first = leaf_of(arc.first);
+        let last = leaf_of(arc.last);
         Self { first, leaves: last.saturating_sub(first) + 1 }
     }
 

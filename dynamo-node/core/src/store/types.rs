@@ -24,7 +24,8 @@ impl TokenRange {
 
     /// The tokens that are in both ranges, if any.
     pub fn overlap(self, other: Self) -> Option<Self> {
-        let (first, last) = (self.first.max(other.first), self.last.min(other.last));
+        let first = self.first.max(other.first);
+        let last = self.last.min(other.last);
         (first <= last).then_some(Self { first, last })
     }
 }

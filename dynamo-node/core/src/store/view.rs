@@ -117,7 +117,8 @@ pub trait StoreView {
         limit: usize,
         bytes_max: usize,
     ) -> Result<Vec<(Row, Option<Encoded>)>, Corrupt> {
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         while found.len() < limit && bytes < bytes_max {
             let after = found.last().map(|(row, _)| row).or(after);
             let Some(Stored { row, record, .. }) = self.stored(first, last, after, 1)?.pop() else { break };

@@ -109,7 +109,8 @@ impl Transfers {
         view: View<'_>,
         before: Option<&ClusterState>,
     ) {
-        let (state, me) = (view.state(), cx.me.node);
+        let state = view.state();
+        let me = cx.me.node;
         let now = cx.now.monotonic;
         self.fills.retain(|&partition, fill| {
             let placed = state.placed(partition);
@@ -364,12 +365,14 @@ impl Transfers {
         state: &ClusterState,
         is_running: &impl Fn(ExchangeRequest) -> bool,
     ) -> Vec<ExchangeRequest> {
-        let (now, me) = (cx.now.monotonic, cx.me.node);
+        let now = cx.now.monotonic;
+        let me = cx.me.node;
         self.verifications.retain(|(from, partition), _| {
             let placed = state.placed(*partition);
             placed.is_holder(me) && !placed.is_holder(*from)
         });
-        let (mut busy, mut waiting) = (BTreeMap::<NodeId, usize>::new(), Vec::new());
+        let mut busy = BTreeMap::<NodeId, usize>::new();
+        let mut waiting = Vec::new();
         for (&(peer, partition), (_, tried)) in &mut self.verifications {
             let epoch = state.placed(partition).epoch;
             let request = ExchangeRequest { peer, partition, purpose: Purpose::Verify, epoch };

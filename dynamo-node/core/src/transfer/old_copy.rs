@@ -80,7 +80,10 @@ impl OldCopy {
     ) {
         if placed.epoch != self.epoch {
             // The owners have changed, so verification starts over.
-            let (stage, waiting, rows, bytes) = (self.stage, self.waiting.take(), self.rows, self.bytes);
+            let stage = self.stage;
+            let waiting = self.waiting.take();
+            let rows = self.rows;
+            let bytes = self.bytes;
             *self = Self { stage, waiting, rows, bytes, ..Self::new(placed.epoch, cx.now.monotonic) };
         }
         if self.stage != CopyState::Verifying {
@@ -151,7 +154,8 @@ impl OldCopy {
 
     /// Resets after a store failure, so that the next tick retries.
     pub(super) fn failed(&mut self, now: Instant) {
-        (self.stage, self.waiting) = (CopyState::Verifying, None);
+        self.stage = CopyState::Verifying;
+        self.waiting = None;
         self.asked_at = Some(now);
     }
 

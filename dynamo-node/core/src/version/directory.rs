@@ -62,7 +62,9 @@ mod tests {
 
     #[test]
     fn only_unambiguous_actors_resolve_to_a_node() {
-        let (one, two, like_two) = (NodeId(1), NodeId(2), NodeId(2 << 16));
+        let one = NodeId(1);
+        let two = NodeId(2);
+        let like_two = NodeId(2 << 16);
         let mut directory = ActorDirectory::default();
         [one, two, one, like_two, two].into_iter().for_each(|node| directory.add_node(node));
         assert_eq!(directory.owner_of(Actor::of(one, u64::MAX)), Some(one));

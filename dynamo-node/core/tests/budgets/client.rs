@@ -44,7 +44,8 @@ pub(crate) enum Kind {
 
 /// The counts of a run on a new cluster, and its number of requests.
 pub(crate) fn measure(kind: Kind, per_second: usize) -> (Counts, u32) {
-    let (mut client, gap_us) = (Client::new(kind), 1_000_000 / per_second);
+    let mut client = Client::new(kind);
+    let gap_us = 1_000_000 / per_second;
     (0..2 * KEYS).for_each(|_| client.request(if kind == Kind::Get { Kind::Put } else { kind }, 2000));
     if kind == Kind::Get {
         (0..WARM_UP_US / gap_us).for_each(|_| client.request(kind, gap_us));
@@ -67,7 +68,8 @@ struct Client {
 
 impl Client {
     fn new(kind: Kind) -> Self {
-        let (mut cluster, mut patch) = (Cluster::new(), BucketConfigPatch::default());
+        let mut cluster = Cluster::new();
+        let mut patch = BucketConfigPatch::default();
         patch.conflict_policy = (kind != Kind::PutWithContext).then_some(ConflictPolicy::Lww);
         cluster.command(Command::ConfigureBucket {
             name: "b".parse().unwrap(),
@@ -93,7 +95,8 @@ impl Client {
     fn request(&mut self, kind: Kind, gap_us: usize) {
         self.calls += 1;
         let key = Key::new(format!("user:{:010}", self.calls % KEYS)).unwrap();
-        let (token, state) = (Token::of(self.bucket, &key), &self.cluster.metadata().state);
+        let token = Token::of(self.bucket, &key);
+        let state = &self.cluster.metadata().state;
         let node = state.ring.owners(state.partitions.of(token))[usize::from(kind == Kind::ForwardedPut)];
         let id = RequestId::short(u128::from_be_bytes(*self.entropy.draw_block().first_chunk().unwrap()));
         let mut request = Request::new(id, self.cluster.now().wall.0, 4000, self.verb(kind, key, token));
@@ -107,7 +110,8 @@ impl Client {
     }
 
     fn verb(&mut self, kind: Kind, key: Key, token: Token) -> Verb {
-        let (bucket, value) = (self.bucket, Value(Bytes::from(self.calls.to_be_bytes().repeat(128))));
+        let bucket = self.bucket;
+        let value = Value(Bytes::from(self.calls.to_be_bytes().repeat(128)));
         match kind {
             Kind::Get => Verb::Get(Get { bucket, key, r: None, strict: None }),
             Kind::Put | Kind::ForwardedPut | Kind::PutWithContext => Verb::Put(Put {

@@ -169,7 +169,8 @@ impl Cluster {
     }
 
     fn handle(&mut self, node: NodeId, input: Input, cause: Cause) {
-        let (now, machine) = (self.now(), self.machines.get_mut(&node).unwrap());
+        let now = self.now();
+        let machine = self.machines.get_mut(&node).unwrap();
         self.counts[cause as usize].allocations_of(|| machine.node.handle(now, input, &mut self.effects));
         self.perform(node, cause);
     }

@@ -211,7 +211,8 @@ proptest! {
             ..Config::default()
         };
         let mut fixture = Fixture::configured(2, quorum(2), config);
-        let (mut lacking, mut theirs_lacking) = (BTreeSet::new(), BTreeSet::new());
+        let mut lacking = BTreeSet::new();
+        let mut theirs_lacking = BTreeSet::new();
         for (&key, &(left, right)) in &sides {
             // 0 means absent. 1 and 2 are different records.
             let name = format!("key-{key}");
@@ -313,7 +314,8 @@ fn verification_repairs_leaves_and_corrupt_records() {
         fixture.put(1, &format!("key-{number}"), "milk");
     }
     let damaged = fixture.row("key-7");
-    let (empty, full) = (4_711, leaf_of(fixture.row("key-9").token()));
+    let empty = 4_711;
+    let full = leaf_of(fixture.row("key-9").token());
     let store = fixture.store_mut(2);
     [empty, full].into_iter().for_each(|leaf| store.apply(&Change::Leaf { leaf, delta: 5 }));
     store.damaged.insert(damaged.clone());
@@ -365,7 +367,8 @@ fn verification_checks_every_leaf_across_pages() {
 #[test]
 fn a_bucket_repair_fetches_only_that_bucket() {
     let mut fixture = quiet(2);
-    let (name, expects) = ("carts".parse().unwrap(), BucketExpects::Absent);
+    let name = "carts".parse().unwrap();
+    let expects = BucketExpects::Absent;
     let made = fixture
         .admin(1, Command::ConfigureBucket { name, expects, patch: Box::new(BucketConfigPatch::default()) });
     let Ok(Done::BucketSet { id: carts, .. }) = made else { panic!("no bucket: {made:?}") };

@@ -28,7 +28,9 @@ fn copies(fixture: &Fixture, nodes: u64, key: &str) -> usize {
 fn an_owner_and_its_fallback_count_once() {
     let mut fixture = Fixture::with(4, Quorum::new(3, 1, 3).unwrap());
     let owners = fixture.owners("cart");
-    let (coordinator, slow, dead) = (owners[0], owners[1], owners[2]);
+    let coordinator = owners[0];
+    let slow = owners[1];
+    let dead = owners[2];
     fixture.stop(dead);
     fixture.lose(slow, coordinator);
     let put = fixture.put_of("cart", Some("milk"), &RequestOptions::default());
@@ -48,7 +50,8 @@ fn an_owner_and_its_fallback_count_once() {
         outranked_by: None,
     };
     let version_id = fixture.metadata(slow).map(|metadata| metadata.state.version_id());
-    let (from, to) = (NodeId(slow), NodeId(coordinator));
+    let from = NodeId(slow);
+    let to = NodeId(coordinator);
     fixture.inject(Envelope { from, boot: Boot(1), to, version_id, is_draining: false, body });
     fixture.run_for(4_000);
     let Some(Ok(Answer::Written(written))) = fixture.take_result(call) else {

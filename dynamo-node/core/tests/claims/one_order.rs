@@ -240,7 +240,8 @@ fn a_ttl_change_loses_to_an_unseen_put_and_keeps_a_lock_under_consensus() {
 fn a_reservation_holds_back_writers_until_its_commit_or_a_timeout() {
     let (mut fixture, [a, b, c, _]) = cluster();
     let mut read = update(&fixture, Vec::new());
-    (read.returns_contents, read.reservation) = (true, Some(7));
+    read.returns_contents = true;
+    read.reservation = Some(7);
     let version = send(&mut fixture, b, read.clone()).unwrap().version;
     let increment = submit(&mut fixture, c, INCR);
     fixture.run_for(100);

@@ -80,7 +80,8 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
     let bucket = fixture.bucket();
     let keys: BTreeSet<String> = (0..12).map(|n| format!("key-{n}")).collect();
     keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
-    let (name, expects) = ("large".parse().unwrap(), BucketExpects::Either);
+    let name = "large".parse().unwrap();
+    let expects = BucketExpects::Either;
     let made = fixture.admin(1, Command::ConfigureBucket { name, expects, patch: Box::default() });
     let Ok(Done::BucketSet { id, .. }) = made else { panic!("{made:?}") };
     fixture.run_for(500);
@@ -94,7 +95,8 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
     };
     for (limit, lacks_key_index) in [(4_096, false), (1, false), (4_096, true), (1, true)] {
         fixture.store_mut(1).lacks_key_index = lacks_key_index;
-        let (mut found, mut next) = (Vec::new(), Some((PartitionId(0), None)));
+        let mut found = Vec::new();
+        let mut next = Some((PartitionId(0), None));
         while let Some((first, after)) = next {
             let partitions = (first.0..8).map(PartitionId).collect();
             let asked = Verb::Listing(Listing { bucket, partitions, after, limit });
@@ -212,7 +214,8 @@ fn quarantined_records_are_listed_and_dropped() {
     fixture.put(1, "cart", "milk");
     let mut record = fixture.object(1, "cart").unwrap();
     Arc::make_mut(&mut record).siblings.values_mut().for_each(|sibling| sibling.expires = Some(Timestamp(9)));
-    let (whole, damaged) = (fixture.row("cart"), fixture.row("list"));
+    let whole = fixture.row("cart");
+    let damaged = fixture.row("list");
     let quarantined = &mut fixture.store_mut(1).quarantined;
     quarantined.insert(whole.clone(), QuarantineEntry { record: Some(record), bytes: 50, at: Timestamp(7) });
     quarantined.insert(damaged.clone(), QuarantineEntry { record: None, bytes: 60, at: Timestamp(8) });

@@ -14,7 +14,8 @@ fn a_read_is_retried_after_a_coordinator_pause() {
     let mut fixture = Fixture::of(3);
     fixture.put(1, "cart", "milk");
     fixture.run_for(500);
-    let (coordinator, others) = (1, [2, 3]);
+    let coordinator = 1;
+    let others = [2, 3];
     others.iter().for_each(|&other| fixture.lose(other, coordinator));
     fixture.delivered.clear();
     let key = Key::new("cart".to_owned()).unwrap();
@@ -25,7 +26,8 @@ fn a_read_is_retried_after_a_coordinator_pause() {
         _ => None,
     });
     let version_id = fixture.metadata(2).map(|metadata| metadata.state.version_id());
-    let (from, to) = (NodeId(2), NodeId(coordinator));
+    let from = NodeId(2);
+    let to = NodeId(coordinator);
     let body = Body::WrongPlacement { op: asked.unwrap() };
     fixture.inject(Envelope { from, boot: Boot(1), to, version_id, is_draining: false, body });
     fixture.heal();

@@ -264,7 +264,8 @@ fn a_read_does_not_count_a_restored_store() {
 fn a_restored_coordinator_returns_values_that_peers_confirm() {
     let (mut fixture, beside, _) = restored_cluster();
     // Read continuously, from before the restore is detected until the rebuild ends.
-    let (options, mut answers) = (RequestOptions { r: Some(2), ..RequestOptions::default() }, 0);
+    let options = RequestOptions { r: Some(2), ..RequestOptions::default() };
+    let mut answers = 0;
     for _ in 0..PURGE_MS / 50 {
         if let Ok(got) = fixture.get_with(3, &beside, &options) {
             assert_eq!(texts(&got), ["soap"], "after {answers} good answers");
@@ -280,7 +281,8 @@ fn a_restored_coordinator_returns_values_that_peers_confirm() {
 #[test]
 fn a_restored_coordinator_loses_no_acknowledged_put() {
     let (mut fixture, beside, _) = restored_cluster();
-    let (mut acknowledged, mut refused) = (vec!["soap".to_owned()], 0);
+    let mut acknowledged = vec!["soap".to_owned()];
+    let mut refused = 0;
     for n in 0..40 {
         let value = format!("soap-{n}");
         match fixture.put_with(3, &beside, Some(&value), &RequestOptions::default()) {
@@ -307,7 +309,8 @@ fn sessions_and_deleted_carts(count: usize, time_to_live_ms: u64) -> (Fixture, V
     let mut fixture = Fixture::configured(3, Quorum::DEFAULT, config);
     let options = RequestOptions { time_to_live_ms: Some(time_to_live_ms), ..RequestOptions::default() };
     let named = |what: &str, count: usize| (0..count).map(|n| format!("{what}-{n}")).collect::<Vec<_>>();
-    let (sessions, carts) = (named("session", count), named("cart", 20));
+    let sessions = named("session", count);
+    let carts = named("cart", 20);
     for session in &sessions {
         fixture.put_with(1, session, Some("token"), &options).unwrap();
     }
@@ -349,7 +352,8 @@ fn disputed_rows_do_not_block_purging_others() {
 fn clocks_do_not_grow_with_restarts() {
     let mut fixture = purging_cluster(3);
     fixture.put(1, "counter", "0");
-    let (mut longest, mut retired) = (0, 0);
+    let mut longest = 0;
+    let mut retired = 0;
     for round in 0..1_000 {
         let node = 1 + round % 3;
         retired += fixture.counters(node).retired_entries;

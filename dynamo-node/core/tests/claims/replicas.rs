@@ -87,7 +87,8 @@ fn shrinking_brings_every_staying_owner_the_writes_that_it_missed() {
     stage(&mut fixture, &[], 3).unwrap();
     let partition = fixture.metadata(1).unwrap().state.partitions.of(fixture.row("cart").token());
     let moved = fixture.plan(1).moves.into_iter().find(|moved| moved.partition == partition).unwrap();
-    let (stale, record) = (&moved.after[1..], record_of(1));
+    let stale = &moved.after[1..];
+    let record = record_of(1);
     for owner in moved.before.iter().filter(|owner| !stale.contains(owner)) {
         fixture.insert_record(owner.0, "cart", &record);
     }
@@ -195,7 +196,8 @@ fn a_replication_factor_that_does_not_suit_the_cluster_is_refused() {
 #[test]
 fn a_change_that_replaces_every_member_ends_though_its_last_version_is_lost_at_first() {
     for n in [1, 3] {
-        let (mut fixture, old) = (cluster(n.into(), n), u64::from(n));
+        let mut fixture = cluster(n.into(), n);
+        let old = u64::from(n);
         let mut changes = Vec::new();
         for node in 1..=old {
             fixture.add_node(old + node);

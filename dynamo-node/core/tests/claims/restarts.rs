@@ -144,7 +144,9 @@ fn hint_pages_are_bounded_in_bytes() {
     (0..7).for_each(|number| _ = fixture.put(1, &format!("film:{number}"), &large));
     (0..20).for_each(|number| _ = fixture.put(1, &format!("cart:{number}"), "milk"));
     fixture.run_for(500);
-    let (mut after, mut found, mut pages) = (None, 0, 0);
+    let mut after = None;
+    let mut found = 0;
+    let mut pages = 0;
     loop {
         let partitions = Partitions::new(16).unwrap();
         let query = StoreQuery::Hints { owner: NodeId(3), after: after.clone(), limit: 64, partitions };
@@ -154,7 +156,8 @@ fn hint_pages_are_bounded_in_bytes() {
         let bytes: usize =
             page.iter().filter_map(|(_, record, _)| record.as_ref()).map(|of| of.value_bytes()).sum();
         assert!(bytes < 8_000_000, "{bytes} bytes in one page");
-        (found, pages) = (found + page.len(), pages + 1);
+        found += page.len();
+        pages += 1;
     }
     assert_eq!(found, 27);
     assert!(pages > 1);

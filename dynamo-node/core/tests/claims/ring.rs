@@ -147,7 +147,8 @@ fn a_dismissed_joiner_ignores_metadata_writes_in_flight() {
     fixture.admin(1, Command::Cancel { operation }).unwrap();
     (1..=3).for_each(|member| fixture.split(4, member));
     let body = Body::EvictionNotice { version: fixture.cluster(1).version + 10, is_permanent: false };
-    let (from, to) = (NodeId(1), NodeId(4));
+    let from = NodeId(1);
+    let to = NodeId(4);
     fixture.inject(Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body });
     assert!(fixture.metadata(4).is_none(), "it waits again");
     assert!(fixture.resume_disk(4) > 1, "a version, and the eviction notice");
@@ -364,7 +365,9 @@ fn a_cancelled_joiner_passes_hints_to_other_fallbacks() {
 fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     let mut fixture = Fixture::of(4);
     let owners = fixture.owners("cart");
-    let (leaver, holder, without) = (owners[0], owners[1], owners[2]);
+    let leaver = owners[0];
+    let holder = owners[1];
+    let without = owners[2];
     let record = record_of(1);
     fixture.insert_record(leaver, "cart", &record);
     fixture.insert_record(holder, "cart", &record);
@@ -395,7 +398,8 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
 fn a_new_owner_does_not_skip_a_record_whose_own_copy_is_unreadable() {
     for is_transient in [true, false] {
         let mut fixture = Fixture::of(4);
-        let (owners, row) = (fixture.owners("cart"), fixture.row("cart"));
+        let owners = fixture.owners("cart");
+        let row = fixture.row("cart");
         let successor = (1..=4).find(|node| !owners.contains(node)).unwrap();
         owners.iter().for_each(|&owner| fixture.insert_record(owner, "cart", &record_of(2)));
         fixture.insert_record(successor, "cart", &record_of(1));

@@ -29,9 +29,12 @@ fn write(fixture: &mut Fixture, node: u64, prefix: &str) -> Keys {
 
 /// Lists in short pages, and resumes from the token alone.
 fn list(fixture: &mut Fixture, node: u64, r: Option<u8>) -> Result<Keys, Failure> {
-    let (mut keys, mut next) = (Keys::new(), Some(Scan::new(fixture.bucket())));
+    let mut keys = Keys::new();
+    let mut next = Some(Scan::new(fixture.bucket()));
     while let Some(mut scan) = next {
-        (scan.r, scan.limit, scan.seek) = (r, 3, None);
+        scan.r = r;
+        scan.limit = 3;
+        scan.seek = None;
         let Answer::Scanned(page) = fixture.ask_within(4_000, node, None, Verb::Scan(scan.clone()))? else {
             panic!("no page")
         };
@@ -43,7 +46,8 @@ fn list(fixture: &mut Fixture, node: u64, r: Option<u8>) -> Result<Keys, Failure
 
 /// Reads all records, in pages of at most `limit`.
 fn pages(fixture: &mut Fixture, node: u64, limit: u32) -> Result<Vec<Vec<(String, Got)>>, Failure> {
-    let (mut pages, mut scan) = (Vec::new(), RecordScan::new(vec![fixture.bucket()]));
+    let mut pages = Vec::new();
+    let mut scan = RecordScan::new(vec![fixture.bucket()]);
     scan.limit = limit;
     loop {
         let Answer::Records(page) = fixture.ask_within(4_000, node, None, Verb::Records(scan.clone()))?
@@ -239,7 +243,8 @@ fn a_scan_by_majority_follows_the_replication_factor() {
     let mut fixture = Fixture::of(5);
     let mut scan = RecordScan::new(vec![fixture.bucket()]);
     // A majority of the old factor.
-    (scan.r, scan.majority) = (Some(2), true);
+    scan.r = Some(2);
+    scan.majority = true;
     fixture.admin(1, Command::stage(Vec::new(), Some(5))).unwrap();
     let commit = Commit { plan: fixture.plan(1).id, insist: false, without_majority: None };
     let Ok(Done::Committed { operation, .. }) = fixture.admin(1, Command::Commit(commit)) else {
@@ -260,7 +265,8 @@ fn a_scan_by_majority_follows_the_replication_factor() {
 
 #[test]
 fn pages_are_bounded_in_bytes_and_owners_that_agree_send_no_values() {
-    let (mut fixture, value) = (Fixture::of(3), "v".repeat(300_000));
+    let mut fixture = Fixture::of(3);
+    let value = "v".repeat(300_000);
     (0..20).for_each(|n| _ = fixture.put(1, &format!("key-{n}"), &value));
     let pages = pages(&mut fixture, 1, 4_096).unwrap();
     assert!(pages.iter().all(|page| page.len() <= 4));

@@ -129,7 +129,8 @@ proptest! {
         assert_rebuilt(&fixture);
         let came: BTreeSet<&Row> = pages(&fixture, 3).flat_map(|(_, page)| &page.records).map(|(row, _)| row).collect();
         for key in 0..300 {
-            let (name, is_same) = (format!("key-{key}"), held.get(&key).copied());
+            let name = format!("key-{key}");
+            let is_same = held.get(&key).copied();
             prop_assert_eq!(came.contains(&fixture.row(&name)), is_same != Some(true));
             let siblings = fixture.object(3, &name).unwrap().siblings.len();
             prop_assert_eq!(siblings, 1 + usize::from(is_same == Some(false)));

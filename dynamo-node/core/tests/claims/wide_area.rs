@@ -18,7 +18,8 @@ const ROUND_TRIP_MS: u64 = 80;
 fn insert_record(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BTreeSet<Row> {
     let mut missed = BTreeSet::new();
     for number in keys {
-        let (key, record) = (format!("key-{number}"), record_of(number));
+        let key = format!("key-{number}");
+        let record = record_of(number);
         for owner in fixture.owners(&key) {
             if missing.contains(&owner) {
                 missed.insert(fixture.row(&key));
@@ -33,7 +34,8 @@ fn insert_record(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BT
 
 /// The answer of node 1, and how many milliseconds it took.
 fn ask(fixture: &mut Fixture, verb: Verb) -> (Answer, u64) {
-    let (call, mut answer) = (fixture.submit(10_000, 1, None, verb), None);
+    let call = fixture.submit(10_000, 1, None, verb);
+    let mut answer = None;
     let ms = fixture.time_until(|fixture| {
         answer = fixture.take_result(call);
         answer.is_some()
@@ -186,7 +188,8 @@ fn pages_that_are_lost_side_by_side_are_fetched_again_within_the_memory_limit() 
     fixture.start(3);
     fixture.time_until(|fixture| fixture.objects(3) > 5_000);
 
-    let (mut open, mut bytes_max) = (BTreeMap::new(), 0);
+    let mut open = BTreeMap::new();
+    let mut bytes_max = 0;
     for envelope in &fixture.delivered {
         match &envelope.body {
             Body::AntiEntropy(AntiEntropyMessage::Stream(request)) => {

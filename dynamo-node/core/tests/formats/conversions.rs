@@ -21,7 +21,9 @@ fn older_protocols() -> impl Iterator<Item = Protocol> {
 #[test]
 fn released_messages_pass_through_the_current_model_unchanged() {
     for seed in 0..SEEDS {
-        let (admin, look, seen): (Admin, Look, LookResult) = (any(seed), any(seed), any(seed));
+        let admin: Admin = any(seed);
+        let look: Look = any(seed);
+        let seen: LookResult = any(seed);
         for protocol in older_protocols() {
             if let Ok(bytes) = encode_for(protocol, &admin) {
                 let command = compat::decode_command(protocol, &bytes).unwrap();
@@ -46,7 +48,9 @@ fn an_older_node_gets_the_whole_command_or_nothing() {
         // Pacing and zones that do not change need not be sent.
         if let Command::SetCluster { before, after, .. } = &mut command {
             after.background.take_if(|after| *after == before.background.unwrap_or_default());
-            (before.background, before.no_primary_zones, before.local_quorums) = (None, None, None);
+            before.background = None;
+            before.no_primary_zones = None;
+            before.local_quorums = None;
             // A cluster with an older node cannot have had it on.
             after.local_quorums.take_if(|is_on| !*is_on);
         }
@@ -55,7 +59,8 @@ fn an_older_node_gets_the_whole_command_or_nothing() {
         }
         Some(command)
     };
-    let (mut sent, mut refused) = (0, 0);
+    let mut sent = 0;
+    let mut refused = 0;
     for seed in 0..5 * SEEDS {
         let command: Command = any(seed);
         for received in older_protocols().map(|protocol| receive(protocol, &command)) {
@@ -94,17 +99,26 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         map.buckets = [(id, bucket.clone().into_parts().0)].into();
 
         let mut config: ClusterConfig = any(seed);
-        (config.r, config.w, config.background) = (map.quorum.r(), map.quorum.w(), Some(any(seed)));
-        (map.strict, map.durability) = (config.strict, config.durability);
-        (map.value_bytes_max, map.siblings_max) = (config.value_bytes_max, config.siblings_max);
+        config.r = map.quorum.r();
+        config.w = map.quorum.w();
+        config.background = Some(any(seed));
+        map.strict = config.strict;
+        map.durability = config.durability;
+        map.value_bytes_max = config.value_bytes_max;
+        map.siblings_max = config.siblings_max;
 
         // Without what protocol 3 lacks.
         let mut node: NodeReport = any(seed);
         (node.integrity, node.process, node.failing, node.services) = Default::default();
-        (node.certificate, node.gateway_certificate) = (None, None);
+        node.certificate = None;
+        node.gateway_certificate = None;
         node.peers = vec![any(seed)];
-        (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
-        (node.peers[0].outlier, node.peers[0].remote_site, node.peers[0].hinted_ms) = (None, None, 0);
+        node.peers[0].purge_blocker = None;
+        node.peers[0].queue = None;
+        config.no_primary_zones = None;
+        node.peers[0].outlier = None;
+        node.peers[0].remote_site = None;
+        node.peers[0].hinted_ms = 0;
         (node.is_site_incomplete, node.diverged, config.local_quorums) = Default::default();
         node.peers[0].start_failure = None;
         node.lacks_votes = false;

@@ -116,9 +116,10 @@ fn schemas_match_the_golden_files() {
     for protocol in oldest_first() {
         let current = schemas(protocol, visit_all);
         let recorded = recorded(protocol, "txt", || current.clone());
-        let (current, recorded) = (with_released_names(&current), with_released_names(&recorded));
-        let (gone, new): (Vec<_>, Vec<_>) =
-            (recorded.difference(&current).collect(), current.difference(&recorded).collect());
+        let current = with_released_names(&current);
+        let recorded = with_released_names(&recorded);
+        let gone: Vec<_> = recorded.difference(&current).collect();
+        let new: Vec<_> = current.difference(&recorded).collect();
         assert!(
             gone.is_empty() && new.is_empty(),
             "a message of protocol {protocol} has changed. `shared::wire::protocol` explains how to extend \

@@ -63,11 +63,14 @@ pub(super) fn next_actions(world: &mut World, restores_replicas: bool) -> VecDeq
 
 /// The operator knows only which machines are gone. It asks any member, and acts if the advice names just those.
 fn follow_advice(world: &mut World) -> Option<VecDeque<AdminAction>> {
-    let (asked, gone) = (super::pick_machine(world), gone(world));
+    let asked = super::pick_machine(world);
+    let gone = gone(world);
     let prefers_cancelling = world.rng.chance(500);
     let machine = world.machine(asked);
-    let (node, now) = (machine.node.as_ref()?, machine.now(world.now_us));
-    let (advice, state) = (node.recovery(now)?, &node.metadata()?.state);
+    let node = machine.node.as_ref()?;
+    let now = machine.now(world.now_us);
+    let advice = node.recovery(now)?;
+    let state = &node.metadata()?.state;
     let is_named = |name: &Name| advice.changes.iter().any(|change| change.node() == name);
     let is_right = |(&id, member): (&NodeId, &Member)| {
         state.is_lost(id) || is_named(&member.name) == gone.contains(&member.name)

@@ -161,7 +161,8 @@ impl Administrators {
 
     /// Runs an administrator's next action.
     pub fn act(&mut self, world: &mut World, number: usize) {
-        let (is_cleaning_up, restores_replicas) = (self.is_cleaning_up, self.restores_replicas(world));
+        let is_cleaning_up = self.is_cleaning_up;
+        let restores_replicas = self.restores_replicas(world);
         let Some(administrator) = self.all.get_mut(number) else { return };
         if administrator.pending_call.is_some() {
             return;
@@ -443,7 +444,9 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
 
 /// Draws one or two changes that leave enough healthy replicas.
 fn changes(world: &mut World) -> Vec<Change> {
-    let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
+    let lost = lost(world);
+    let healthy = healthy(world);
+    let waiting = waiting(world);
     let n = usize::from(world.current_state().quorum.n());
     let rng = &mut world.rng;
     if !lost.is_empty() && rng.chance(600) {
@@ -466,7 +469,8 @@ fn changes(world: &mut World) -> Vec<Change> {
                 .collect()
         }
         _ => {
-            let (node, zone) = (rng.pick(&healthy), format!("z{}", rng.between(1, 4)));
+            let node = rng.pick(&healthy);
+            let zone = format!("z{}", rng.between(1, 4));
             vec![Change::Zone { node, zone: name(&zone), is_new: rng.chance(500) }]
         }
     }

@@ -12,7 +12,8 @@ use crate::world::World;
 
 /// Balances a load in which `hot`, and some other partitions of one member, are busy or large.
 pub(crate) fn draw(world: &mut World, hot: &[PartitionId]) -> Option<Reassignment> {
-    let (members, ring) = (world.current_state().members.clone(), world.current_state().ring.clone());
+    let members = world.current_state().members.clone();
+    let ring = world.current_state().ring.clone();
     let node = |(&id, member): (&NodeId, &Member)| Node {
         id,
         zone: member.zone.clone(),
@@ -21,7 +22,8 @@ pub(crate) fn draw(world: &mut World, hot: &[PartitionId]) -> Option<Reassignmen
         nearby_permille: 0,
         may_be_primary: true,
     };
-    let (nodes, rng): (Vec<Node>, _) = (members.iter().map(node).collect(), &mut world.rng);
+    let nodes: Vec<Node> = members.iter().map(node).collect();
+    let rng = &mut world.rng;
     let busy = rng.pick(&nodes).id;
     let lists = || (0..).map(PartitionId).zip(ring.lists());
     let load = lists().map(|(partition, list)| {

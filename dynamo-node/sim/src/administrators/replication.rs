@@ -118,7 +118,9 @@ pub(super) fn interrupted(
 
 /// Stages a different N with the joins that it needs, and sometimes other membership changes.
 fn stage(world: &mut World) -> Option<AdminAction> {
-    let (lost, mut healthy, mut waiting) = (lost(world), healthy(world), waiting(world));
+    let lost = lost(world);
+    let mut healthy = healthy(world);
+    let mut waiting = waiting(world);
     let mut factors = world.setup.replication_factors.clone();
     factors.retain(|&n| {
         n != world.current_state().quorum.n() && usize::from(n) <= healthy.len() + waiting.len()

@@ -13,7 +13,8 @@ pub(super) fn choose_next(world: &mut World) -> Option<VecDeque<AdminAction>> {
     if !state.local_quorums || state.transition.is_some() || state.limits.is_paused || world.rng.chance(300) {
         return None;
     }
-    let (clear, changes) = (has_staged(world).then_some(AdminAction::Clear), changes(world));
+    let clear = has_staged(world).then_some(AdminAction::Clear);
+    let changes = changes(world);
     let commit = [AdminAction::Plan, AdminAction::Commit { insist: world.rng.chance(500) }];
     Some(
         clear

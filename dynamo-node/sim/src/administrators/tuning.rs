@@ -27,7 +27,8 @@ pub(super) fn choose_next(world: &mut World) -> Option<AdminAction> {
         return Some(AdminAction::Configure(bucket.name, patch));
     }
     let tuning = world.setup.tuning.filter(|_| world.rng.chance(250))?;
-    let (n, rng) = (world.current_state().quorum.n(), &mut world.rng);
+    let n = world.current_state().quorum.n();
+    let rng = &mut world.rng;
     if tuning == Tuning::Policy {
         let mut patch = Box::<BucketConfigPatch>::default();
         patch.conflict_policy = Some(rng.pick(&[ConflictPolicy::Lww, ConflictPolicy::Siblings]));
@@ -47,6 +48,7 @@ pub(super) fn reset(world: &World) -> Option<AdminAction> {
 
 fn set_quorums(bucket: Name, [r, w]: [Option<u8>; 2]) -> AdminAction {
     let mut patch = Box::<BucketConfigPatch>::default();
-    (patch.r, patch.w) = (Some(r), Some(w));
+    patch.r = Some(r);
+    patch.w = Some(w);
     AdminAction::Configure(bucket, patch)
 }

@@ -38,7 +38,9 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, coverage: &mut Co
     // While a copy is missing, a plain request may miss an earlier write.
     for entry in entries.iter_mut().filter(|entry| is_mixed && is_answered(entry)) {
         if limits.losses.may_hide_writes(entry.operation.began, entry.operation.ended) {
-            (entry.operation.outcome, entry.values, entry.seen) = (Outcome::Unknown, None, None);
+            entry.operation.outcome = Outcome::Unknown;
+            entry.values = None;
+            entry.seen = None;
         }
     }
     let [all, checked] =
@@ -76,7 +78,9 @@ fn until(entries: &[Entry], end_us: u64) -> Vec<Entry> {
     let mut entries: Vec<Entry> =
         entries.iter().filter(|entry| entry.operation.began < end_us).cloned().collect();
     for entry in entries.iter_mut().filter(|entry| entry.operation.ended >= end_us) {
-        (entry.operation.outcome, entry.values, entry.seen) = (Outcome::Unknown, None, None);
+        entry.operation.outcome = Outcome::Unknown;
+        entry.values = None;
+        entry.seen = None;
     }
     entries
 }

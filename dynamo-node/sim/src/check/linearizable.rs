@@ -113,8 +113,8 @@ impl Operation {
 pub fn check(history: &[Operation]) -> Result<(), Anomaly> {
     let mut events = Vec::new();
     for (id, operation) in history.iter().enumerate() {
-        let (call, response) =
-            ((operation.began, false, id, operation), (operation.ended, true, id, operation));
+        let call = (operation.began, false, id, operation);
+        let response = (operation.ended, true, id, operation);
         match operation.outcome {
             Outcome::Applied | Outcome::ConditionFalse => events.extend([call, response]),
             Outcome::Unknown if operation.action != Action::Read => events.push(call),
@@ -212,7 +212,8 @@ impl Search {
         let before = std::mem::take(&mut self.orders).0;
         let orders =
             before.iter().flat_map(|(state, all)| all.iter().map(|used| (state.clone(), used.clone())));
-        let (mut queue, mut visited) = (orders.collect::<VecDeque<_>>(), Orders::default());
+        let mut queue = orders.collect::<VecDeque<_>>();
+        let mut visited = Orders::default();
         let with = |ids: &Ids, id| ids.iter().copied().chain(id).collect::<Ids>();
         while let Some(((value, mut placed), used)) = queue.pop_front() {
             if placed.remove(&id) {

@@ -87,7 +87,8 @@ impl KeyHistory {
 
     /// Chooses a client's next request. `left` is the number of requests that follow it.
     pub(super) fn choose(&self, left: u64, rng: &mut Rng) -> (Form, Action) {
-        let (write, always) = (self.next_write(), Form::If(Condition::Always));
+        let write = self.next_write();
+        let always = Form::If(Condition::Always);
         let plain = if self.bucket == BucketKind::Linearizable { Form::Plain } else { always };
         if self.usage == Usage::Script && rng.chance(600) {
             return if self.reservation.is_some() { (Form::IfMatch, write) } else { (always, Action::Read) };
@@ -123,7 +124,8 @@ impl KeyHistory {
         let [r, w] = [Access::Read, Access::Write].map(|access| {
             if is_ordinary { world.at_least(access, world.scale().n() / 2 + 1) } else { Some(1) }
         });
-        let (rng, key) = (&mut world.rng, self.key.clone());
+        let rng = &mut world.rng;
+        let key = self.key.clone();
         // An old version must not match again, even after a purge.
         let mut known = self.entries.iter().filter_map(|entry| entry.seen.as_ref());
         let seen =
@@ -180,7 +182,9 @@ impl KeyHistory {
                 Verb::Update(update)
             }
         };
-        let (began, outcome, found) = (world.now_us, Outcome::Unknown, Condition::Always);
+        let began = world.now_us;
+        let outcome = Outcome::Unknown;
+        let found = Condition::Always;
         self.entries.push(Entry {
             operation: Operation { began, ended: u64::MAX, condition, action, outcome, found },
             is_plain: form == Form::Plain,
@@ -214,8 +218,8 @@ impl Entry {
     /// A put was refused for a stale context, so the value that it had read was gone.
     pub(super) fn conflicted(&mut self) {
         if let Condition::AbsentOr(value) = self.operation.condition {
-            (self.operation.condition, self.operation.outcome) =
-                (Condition::Equals(value), Outcome::ConditionFalse);
+            self.operation.condition = Condition::Equals(value);
+            self.operation.outcome = Outcome::ConditionFalse;
         }
     }
 

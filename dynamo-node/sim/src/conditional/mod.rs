@@ -124,7 +124,8 @@ impl Clients {
         // Consensus holds across sites.
         let is_local = form == Form::Plain && history.bucket != BucketKind::Linearizable;
         let members = if is_local { world.members_in(0) } else { world.members() };
-        let (entry, machine) = (history.entries.len(), world.rng.pick(&members));
+        let entry = history.entries.len();
+        let machine = world.rng.pick(&members);
         let verb = history.begin(world, history.bucket_id(world)?, form, action);
         let mut request =
             Request::new(RequestId(world.rng.draw_u128()), skewed_time(world, machine), 0, verb);
@@ -133,7 +134,8 @@ impl Clients {
             request.options.stamping = Stamping::At(request.sent_ms * 1_000);
         }
         let write = if world.mutant == Some(Mutant::ReadThenWrite) { split(&mut request) } else { None };
-        let (deadline_us, retries) = (world.now_us + TIMEOUT_US, Retries::new(request));
+        let deadline_us = world.now_us + TIMEOUT_US;
+        let retries = Retries::new(request);
         Some(Client { key, entry, left: 0, machine, deadline_us, retries, call: None, write })
     }
 

@@ -46,7 +46,8 @@ pub(crate) enum Feature {
 impl Feature {
     /// The features that do not depend on clients, and whether each is in use now.
     pub(crate) fn of_cluster(world: &World) -> [(Self, bool); 20] {
-        let (setup, state) = (&world.setup, world.current_state());
+        let setup = &world.setup;
+        let state = world.current_state();
         let has = |status| state.members.values().any(|member| member.status == status);
         let running = world.machines.iter().filter(|machine| machine.is_running());
         let oldest =

@@ -118,7 +118,8 @@ impl Aims {
         self.victim = Some(victim);
         self.loss_us = class.loses_data().then_some(world.now_us).or(self.loss_us);
         world.coverage.count("fault aimed at a protocol event");
-        let (rng, now_us) = (&mut world.rng, world.now_us);
+        let rng = &mut world.rng;
+        let now_us = world.now_us;
         let [delay_us, longest_us] =
             [[0, 0, 3_000, 50_000], [5_000, 5_000, 300_000, 2_000_000]].map(|us| rng.pick(&us));
         // A later loss could meet another that was allowed meanwhile.

@@ -127,7 +127,8 @@ impl Schedule {
 
     /// Adds a fault during the run.
     pub(crate) fn add(&mut self, fault: Scheduled, world: &mut World) {
-        let (number, in_us) = (self.scheduled.len(), fault.at_us - world.now_us);
+        let number = self.scheduled.len();
+        let in_us = fault.at_us - world.now_us;
         world.alarm(in_us, Alarm::Begin(number));
         world.alarm(in_us + fault.for_us, Alarm::End(number));
         self.scheduled.push(fault);
@@ -182,7 +183,8 @@ impl Schedule {
             Fault::SlowDisk(machine, times) => world.machine_mut(machine).disk.slowness = times,
             Fault::FullDisk(machine) => {
                 let disk = &mut world.machine_mut(machine).disk;
-                (disk.is_full, disk.was_full) = (true, true);
+                disk.is_full = true;
+                disk.was_full = true;
             }
             Fault::Damage(machine) => corrupt(world, machine),
             Fault::Freeze(machine) => world.freeze(machine, for_us),
@@ -256,7 +258,8 @@ fn drain(world: &mut World, machine: usize, drain: bool) {
 pub(crate) fn corrupt(world: &mut World, machine: usize) {
     world.note_disruption();
     // The lookup of a row that it has yet to receive can fail too.
-    let (state, own) = (world.current_state(), world.machine(machine));
+    let state = world.current_state();
+    let own = world.machine(machine);
     let all = world.machines.iter().flat_map(|machine| machine.disk.live.objects.keys());
     let owned = all.filter(|row| state.placed(state.partitions.of(row.token())).is_holder(own.me.node));
     let mut rows: BTreeSet<_> = owned.chain(own.disk.live.objects.keys()).cloned().collect();
@@ -273,7 +276,8 @@ fn draw(
     period: Range<u64>,
     rng: &mut Rng,
 ) -> Option<Fault> {
-    let (nodes, at_us) = (scope.nodes, period.start);
+    let nodes = scope.nodes;
+    let at_us = period.start;
     let one = Side::of([machine]);
     let some = Side::of((0..nodes).filter(|_| rng.chance(500)));
     let network = Fault::Network;
@@ -293,7 +297,8 @@ fn draw(
             network(vec![rule(Side::ALL, some, NetworkFault::Delay { min_us: 0, max_us })])
         }
         Class::Stragglers => {
-            let (per_mille, max_us) = (rng.pick(&[5, 30, 100]), rng.pick(&[3_000_000, 6_000_000]));
+            let per_mille = rng.pick(&[5, 30, 100]);
+            let max_us = rng.pick(&[3_000_000, 6_000_000]);
             network(vec![rule(Side::ALL, Side::ALL, NetworkFault::Straggle { per_mille, max_us })])
         }
         Class::OneWay => {

@@ -46,9 +46,11 @@ impl<'a> Load<'a> {
                 18 => (LWW, "counter", &[Get, Incr, Incr]),
                 _ => (LINEARIZABLE, "linearizable", &[Incr]),
             };
-            let (kind, row) = (world.rng.pick(kinds), row(bucket, family, world.rng.below(KEYS)));
+            let kind = world.rng.pick(kinds);
+            let row = row(bucket, family, world.rng.below(KEYS));
             let width = if family == "number" { 0 } else { self.profile.value_bytes };
-            let (value, in_us) = (format!("{:width$}", gateways.sent.len()), world.rng.below(1_000_000));
+            let value = format!("{:width$}", gateways.sent.len());
+            let in_us = world.rng.below(1_000_000);
             self.send(world, gateways, in_us, (kind, row, value.into()));
         }
     }
@@ -68,8 +70,8 @@ impl<'a> Load<'a> {
     /// Sends a write through every healthy node, which shows whether it lets the impaired one coordinate.
     pub(crate) fn probe(&self, world: &mut World, gateways: &mut Gateways) {
         for machine in (0..world.machines.len()).filter(|&machine| machine != self.profile.victim) {
-            let (row, in_us) =
-                (self.victims_row(world, &format!("probe-{machine}")), world.rng.below(1_000_000));
+            let row = self.victims_row(world, &format!("probe-{machine}"));
+            let in_us = world.rng.below(1_000_000);
             gateways.send(world, in_us, machine, (Set, row, "probe".into()));
         }
     }

@@ -34,12 +34,14 @@ pub struct Profile {
 
 impl Profile {
     pub(crate) fn draw(nodes: usize, rng: &mut Rng) -> Self {
-        let (victim, healed_us) = (rng.index(nodes), ONSET_US + rng.between(15_000, 25_000) * 1_000);
+        let victim = rng.index(nodes);
+        let healed_us = ONSET_US + rng.between(15_000, 25_000) * 1_000;
         Self::during(ONSET_US..healed_us, victim, nodes, rng)
     }
 
     pub(crate) fn during(period: Range<u64>, victim: usize, nodes: usize, rng: &mut Rng) -> Self {
-        let (onset_us, healed_us) = (period.start, period.end);
+        let onset_us = period.start;
+        let healed_us = period.end;
         let mut symptoms = Vec::new();
         for _ in 0..rng.pick(&[1, 1, 1, 2, 2, 3, 4]) {
             let symptom = Symptom::draw((victim + 1 + rng.index(nodes - 1)) % nodes, rng);
@@ -81,7 +83,9 @@ impl Profile {
 
     /// Applies the symptoms that show now, and ends the others.
     pub(crate) fn apply(&self, world: &mut World) {
-        let (now_us, victim, mut impairments) = (world.now_us, self.victim, BTreeMap::new());
+        let now_us = world.now_us;
+        let victim = self.victim;
+        let mut impairments = BTreeMap::new();
         for (symptom, periods) in &self.symptoms {
             let Some(period) = periods.iter().find(|period| period.contains(&now_us)) else { continue };
             world.trace.line(now_us, Some(victim), || {
@@ -92,7 +96,10 @@ impl Profile {
             match *symptom {
                 Symptom::Pause => world.freeze(victim, period.end - now_us),
                 Symptom::SlowReads(ms) => disk.read_lag = lag(ms),
-                Symptom::SlowReadsAndMerges(ms) => (disk.read_lag, disk.merge_lag) = (lag(ms), lag(ms)),
+                Symptom::SlowReadsAndMerges(ms) => {
+                    disk.read_lag = lag(ms);
+                    disk.merge_lag = lag(ms);
+                }
                 Symptom::SlowSyncs(ms) => disk.sync_lag = lag(ms),
                 _ => symptom.impair(victim, world.machines.len(), &mut impairments),
             }
@@ -107,8 +114,10 @@ fn draw_periods(symptom: Symptom, onset_us: u64, healed_us: u64, rng: &mut Rng) 
         return std::iter::once(onset_us..healed_us).collect();
     }
     let on_ms = rng.pick(&[50, 120, 250, 700, 1_500, 3_000, 7_000, 12_000]);
-    let (off_ms, percent_min) = (rng.pick(&[100, 400, 1_300, 3_000, 6_000]), rng.pick(&[100, 40]));
-    let (mut periods, mut start_us) = (Vec::new(), onset_us);
+    let off_ms = rng.pick(&[100, 400, 1_300, 3_000, 6_000]);
+    let percent_min = rng.pick(&[100, 40]);
+    let mut periods = Vec::new();
+    let mut start_us = onset_us;
     while start_us < healed_us {
         let [on_us, off_us] =
             [on_ms, off_ms].map(|ms| (ms * rng.between(percent_min, 100) / 100).max(50) * 1_000);

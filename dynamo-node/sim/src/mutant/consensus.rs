@@ -16,7 +16,8 @@ impl Mutant {
             _ => return,
         };
         options.setup.has_updates = true;
-        (options.client_workload.clients, options.client_workload.think_ms) = (1, 2_000);
+        options.client_workload.clients = 1;
+        options.client_workload.think_ms = 2_000;
         options.conditional = Some(Profile {
             keys: vec![key],
             turn_ms: 1_000,

@@ -13,7 +13,8 @@ impl Mutant {
             return;
         }
         let setup = &mut options.setup;
-        (setup.nodes, setup.zones) = (3, 3);
+        setup.nodes = 3;
+        setup.zones = 3;
         setup.wan = Some(Wan { latencies_us: [15_000; 3], bytes_per_second: 125_000_000 });
         // A coordinator in the zone without a replica has no record to compare with.
         setup.quorum = Quorum::new(2, 2, 1).expect("no more than N");

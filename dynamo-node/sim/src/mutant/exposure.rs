@@ -80,11 +80,14 @@ impl Mutant {
             | Self::StatusGrowsOld => options.is_thorough = true,
             // Later protocols change a TTL by an update, and their one coordinator rarely lacks the highest stamp.
             Self::HidesHigherStamp | Self::TtlChangeIsAWrite => {
-                (options.is_thorough, options.setup.protocol) = (true, Protocol::numbered(3));
+                options.is_thorough = true;
+                options.setup.protocol = Protocol::numbered(3);
             }
             Self::ScansOneReplica | Self::ScanOmitsTombstones => {
-                (options.is_thorough, options.setup.nodes) = (true, 3);
-                (options.client_workload.keys, options.client_workload.clears_per_mille) = (16, 600);
+                options.is_thorough = true;
+                options.setup.nodes = 3;
+                options.client_workload.keys = 16;
+                options.client_workload.clears_per_mille = 600;
             }
             Self::IgnoresNewAddresses => options.setup.learns_addresses = true,
             Self::NeverWaitsLonger => {

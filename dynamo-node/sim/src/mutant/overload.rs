@@ -16,7 +16,8 @@ impl Mutant {
             Self::IgnoresOutliers | Self::RestartsTimeouts => Options::with_gray_failure(seed),
             _ => return,
         };
-        (options.mutant, options.setup.config.flaws) = (Some(self), self.flaws());
+        options.mutant = Some(self);
+        options.setup.config.flaws = self.flaws();
         // `UnboundedQueue` is a bug of `world::lanes`, which streams bypass.
         options.setup.has_streams &= self != Self::UnboundedQueue;
     }

@@ -15,7 +15,8 @@ impl Mutant {
         *options = Options { mutant: Some(self), ..Options::with_races(options.seed) };
         options.setup.config.flaws = self.flaws();
         if let Some(profile) = &mut options.races {
-            (profile.maintenance, profile.keys) = (maintenance, 3);
+            profile.maintenance = maintenance;
+            profile.keys = 3;
         }
     }
 }

@@ -14,9 +14,12 @@ impl Mutant {
             _ => return,
         };
         let setup = &mut options.setup;
-        (setup.nodes, setup.spares, setup.replication_factors) = (5, 1, vec![3, 5]);
+        setup.nodes = 5;
+        setup.spares = 1;
+        setup.replication_factors = vec![3, 5];
         setup.quorum = Quorum::majority(n).expect("a small N");
         // Later writes and anti-entropy soon hide a missed write.
-        (options.client_workload.keys, setup.config.repair_interval_ms) = (32, 5_000);
+        options.client_workload.keys = 32;
+        setup.config.repair_interval_ms = 5_000;
     }
 }

@@ -69,13 +69,16 @@ impl Options {
     }
 
     fn draw_clients(&mut self, rng: &mut Rng) {
-        let (mut conditional, mut typed) = (conditional::Profile::draw(rng), typed::Profile::draw(rng));
+        let mut conditional = conditional::Profile::draw(rng);
+        let mut typed = typed::Profile::draw(rng);
         let focus = rng.below(8);
         if self.presets.conditional || focus == 0 {
-            (conditional.pause_ms, conditional.aimed_per_mille) = (rng.pick(&[200, 700]), 700);
+            conditional.pause_ms = rng.pick(&[200, 700]);
+            conditional.aimed_per_mille = 700;
         }
         if self.presets.typed || focus == 1 {
-            (typed.pause_ms, typed.aimed_per_mille) = (rng.pick(&[200, 700]), 700);
+            typed.pause_ms = rng.pick(&[200, 700]);
+            typed.aimed_per_mille = 700;
         }
         let plain = &mut self.client_workload;
         plain.races = self.presets.races || focus == 2;
@@ -84,8 +87,11 @@ impl Options {
         }
         // On a busy key, the next write soon hides a missed one.
         plain.keys += rng.pick(&[0, 0, 8]);
-        (plain.chains, plain.changes_site) = (rng.chance(500), rng.chance(500));
-        (self.conditional, self.typed, self.setup.has_updates) = (Some(conditional), Some(typed), true);
+        plain.chains = rng.chance(500);
+        plain.changes_site = rng.chance(500);
+        self.conditional = Some(conditional);
+        self.typed = Some(typed);
+        self.setup.has_updates = true;
     }
 
     fn draw_faults(&mut self, rng: &mut Rng) {
@@ -100,7 +106,9 @@ impl Options {
         if rng.chance(60) {
             // Purges must complete between the backup and the restore, in partitions that hold other keys too.
             self.enable_purging(rng);
-            (self.setup.partitions, self.client_workload.keys, self.often) = (8, 16, 1);
+            self.setup.partitions = 8;
+            self.client_workload.keys = 16;
+            self.often = 1;
             self.classes
                 .retain(|class| !class.loses_data() && (!Class::COMMON.contains(class) || rng.chance(300)));
             self.classes.push(Class::Restore);
@@ -111,7 +119,8 @@ impl Options {
     }
 
     fn draw_administrators(&mut self, rng: &mut Rng) {
-        (self.admin_workload, self.setup.spares) = (None, 0);
+        self.admin_workload = None;
+        self.setup.spares = 0;
         if self.presets.replicas || self.classes.contains(&Class::Disaster) || rng.chance(600) {
             self.admin_workload = Some(AdminWorkload {
                 think_ms: rng.pick(&[50, 150, 300, 1_000]),
@@ -133,7 +142,9 @@ impl Options {
         self.classes.retain(|class| !Class::COMMON.contains(class));
         self.admin_workload = Some(AdminWorkload { administrators: 1, loses: false, think_ms: 30 });
         self.conditional.iter_mut().for_each(|profile| profile.wipes_joiner = false);
-        (self.setup.nodes, self.setup.spares, self.checks_idle) = (3, 2, false);
+        self.setup.nodes = 3;
+        self.setup.spares = 2;
+        self.checks_idle = false;
         let classes = [Class::Wipe, Class::PowerCut, rng.pick(&Class::AIMED), rng.pick(&Class::AIMED)];
         self.aims = (0..16).map(|_| (rng.pick(&Moment::OF_RING_CHANGES), rng.pick(&classes))).collect();
     }

@@ -39,7 +39,8 @@ impl Options {
         let gray = Some(Profile::draw(setup.nodes, &mut rng));
         let mut options =
             Self { setup, gray, classes: Vec::new(), admin_workload: None, ..Self::plain(seed) };
-        (options.client_workload.clients, options.client_workload.think_ms) = (2, 500);
+        options.client_workload.clients = 2;
+        options.client_workload.think_ms = 500;
         options
     }
 }

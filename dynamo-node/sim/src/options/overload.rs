@@ -56,14 +56,17 @@ impl Options {
             Setup { has_updates: true, forward_max_us: 5_000_000, config, ..Setup::of(rng.pick(&[3, 4, 5])) };
         if let Burst(_) = overload {
             let latencies_us = [rng.pick(&[5_000, 40_000]); 3];
-            (setup.nodes, setup.zones) = (rng.pick(&[3, 6]), 3);
+            setup.nodes = rng.pick(&[3, 6]);
+            setup.zones = 3;
             // Streams do not model a link that several nodes share.
             setup.has_streams = setup.nodes == 3;
             setup.wan = Some(Wan { latencies_us, bytes_per_second: 250_000 });
         }
         if let Batches(arrival) = overload {
             let bytes_per_second = if arrival == Arrival::AtOnce { 2_500_000 } else { 250_000 };
-            (setup.nodes, setup.zones, setup.has_streams) = (3, 3, true);
+            setup.nodes = 3;
+            setup.zones = 3;
+            setup.has_streams = true;
             setup.wan = Some(Wan { latencies_us: [rng.pick(&[5_000, 40_000, 40_000]); 3], bytes_per_second });
         }
         Self {

@@ -33,11 +33,14 @@ impl Options {
             _ => (majority, majority),
         };
         let setup = &mut self.setup;
-        (setup.nodes, setup.spares, setup.replication_factors) = (nodes, spares, factors.to_vec());
+        setup.nodes = nodes;
+        setup.spares = spares;
+        setup.replication_factors = factors.to_vec();
         setup.quorum = Quorum::new(n, r, w).expect("no more than N");
         if !setup.has_majority_quorums() {
             // These clients need a majority, which no explicit R or W is for every N.
-            (self.conditional, self.typed) = (None, None);
+            self.conditional = None;
+            self.typed = None;
         }
         // The checks allow for what the shortest list tolerates.
         let losses: Vec<Class> = self.classes.extract_if(.., |class| class.loses_data()).collect();

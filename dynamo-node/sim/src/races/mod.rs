@@ -141,7 +141,8 @@ impl Clients {
     }
 
     fn add_key(&mut self, world: &mut World, partition: PartitionId) -> usize {
-        let (key, partitions) = (self.keys.len(), world.current_state().partitions);
+        let key = self.keys.len();
+        let partitions = world.current_state().partitions;
         let row = (0..u32::MAX)
             .map(|suffix| Row::new(LWW, Key::new(format!("race-{key}-{suffix}")).expect("a short key")))
             .find(|row| partitions.of(row.token()) == partition)
@@ -186,7 +187,8 @@ impl Clients {
         if matches!(command, Command::Put { .. }) {
             request.options.stamping = Stamping::At(sent_ms * 1_000);
         }
-        let (deadline_us, retries) = (world.now_us + TIMEOUT_US, Retries::new(request));
+        let deadline_us = world.now_us + TIMEOUT_US;
+        let retries = Retries::new(request);
         client.request = Some(Sending { entry: entries.len(), machine, deadline_us, retries, call: None });
         let quorums = Quorums { r: world.scale().r(), w: world.scale().w(), is_strict: false };
         entries.push(Entry::new(command, quorums, world.now_us));
@@ -195,7 +197,9 @@ impl Clients {
 
     fn attempt(&mut self, world: &mut World, mut client: Client) {
         let Client { key, request: Some(sending), .. } = &mut client else { return };
-        let (entry, machine, left_ms) = (sending.entry, sending.machine, sending.left_ms(world));
+        let entry = sending.entry;
+        let machine = sending.machine;
+        let left_ms = sending.left_ms(world);
         let request = sending.retries.request(left_ms);
         world.trace.line(world.now_us, Some(machine), || format!("race-{key} request {entry}: {request:?}"));
         sending.call = Some(world.ask(machine, |call| Input::Client(call, request)));

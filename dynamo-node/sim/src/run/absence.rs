@@ -35,7 +35,8 @@ impl Run {
     /// Takes one member down and restarts another. Every key must stay available at the cluster's R and W,
     /// and the remaining members must converge.
     pub(super) fn absence(&mut self) -> Result<(), Violation> {
-        let (state, members) = (self.world.current_state(), self.world.members());
+        let state = self.world.current_state();
+        let members = self.world.members();
         let needs_all = |quorum: Quorum| quorum.r().max(quorum.w()) >= quorum.n();
         if self.world.lists().any(|list| needs_all(quorum_of(state, list)))
             || members.len() < usize::from(state.quorum.n())
@@ -81,7 +82,8 @@ impl Run {
         }
         self.world.network.heal();
         let disk = &mut self.world.machine_mut(away).disk;
-        (disk.is_full, disk.slowness) = (false, 1);
+        disk.is_full = false;
+        disk.slowness = 1;
         self.world.start(away);
         self.world.update_links();
         Ok(())
@@ -93,7 +95,8 @@ impl Run {
         world.had_faults = true;
         let one = Side::of([away]);
         let cut = |from, to| Rule { from, to, what: NetworkFault::Cut };
-        let (hears, speaks) = (cut(one.others(), one), cut(one, one.others()));
+        let hears = cut(one.others(), one);
+        let speaks = cut(one, one.others());
         match how {
             Away::Stopped => world.stop(away, Stop::Killed),
             Away::CutOff => [hears, speaks].into_iter().for_each(|rule| _ = world.network.add(rule)),
@@ -101,7 +104,8 @@ impl Run {
             Away::Mute => _ = world.network.add(speaks),
             Away::FullDisk => {
                 let disk = &mut world.machine_mut(away).disk;
-                (disk.is_full, disk.was_full) = (true, true);
+                disk.is_full = true;
+                disk.was_full = true;
             }
             Away::SlowDisk => world.machine_mut(away).disk.slowness = 300,
         }

@@ -21,7 +21,8 @@ impl Run {
             Arrival::AllNodesPause => (720, 1, 10_000, 48),
             Arrival::GatewayPauses => (720, 1, 10_000, 24),
         };
-        let (began_us, value) = (self.world.now_us, Value::from(vec![b'x'; bytes]));
+        let began_us = self.world.now_us;
+        let value = Value::from(vec![b'x'; bytes]);
         for number in 0..batches * writes {
             let in_us = number / writes * DURATION_MS * 1_000 / batches + self.world.rng.below(10_000);
             let row = Row::new(LWW, Key::new(format!("key-{number}")).expect("a short key"));
@@ -49,7 +50,8 @@ impl Run {
         }
         self.converge()?;
         for sent in self.gateways.sent.iter().filter(|sent| sent.is_served() || sent.is_refused()) {
-            let (row, is_served) = (&sent.row, sent.is_served());
+            let row = &sent.row;
+            let is_served = sent.is_served();
             if self.world.machine(0).disk.object(row).is_some() != is_served {
                 let check = if is_served { Check::Survival } else { Check::RefusalKept };
                 return Err(self.violation(check, format!("the disks contradict the response for {row:?}")));

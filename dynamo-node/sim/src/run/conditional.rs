@@ -29,7 +29,8 @@ pub(super) const PROBE_TIMEOUT_US: u64 = 5_000_000;
 /// Creates or converts a bucket.
 pub(super) fn make_linearizable(bucket: &str) -> Command {
     let mut patch = Box::<BucketConfigPatch>::default();
-    (patch.conflict_policy, patch.linearizable) = (Some(ConflictPolicy::Lww), Some(true));
+    patch.conflict_policy = Some(ConflictPolicy::Lww);
+    patch.linearizable = Some(true);
     Command::ConfigureBucket { name: name(bucket), expects: BucketExpects::Either, patch }
 }
 
@@ -77,7 +78,8 @@ impl Run {
 
     /// Times a burst or a wipe to coincide with a partition's purge or move.
     pub(super) fn aim_at(&mut self, partition: PartitionId) {
-        let (round_us, world) = (self.round_us(), &mut self.world);
+        let round_us = self.round_us();
+        let world = &mut self.world;
         let state = world.current_state();
         let mut rows = self.conditional.keys.iter().map(|key| key.row(world));
         let key = rows.position(|row| row.is_some_and(|row| state.partitions.of(row.token()) == partition));
@@ -88,7 +90,8 @@ impl Run {
         let is_first = !self.schedule.scheduled.iter().any(|fault| matches!(fault.what, Fault::Wipe(_)));
         if let Some(joiner) = joiner.filter(|_| profile.wipes_joiner && is_first && world.rng.chance(700)) {
             let longest_us = world.rng.pick(&[2 * round_us, 400_000]);
-            let (in_us, for_us) = (world.rng.below(longest_us), world.rng.pick(&[1_000, 100_000, 2_000_000]));
+            let in_us = world.rng.below(longest_us);
+            let for_us = world.rng.pick(&[1_000, 100_000, 2_000_000]);
             self.schedule.add(
                 Scheduled {
                     at_us: world.now_us + in_us,
@@ -193,7 +196,8 @@ impl Run {
     }
 
     pub(super) fn check_conditional(&mut self) {
-        let (world, mut coverage) = (&self.world, Coverage::default());
+        let world = &self.world;
+        let mut coverage = Coverage::default();
         for key in &self.conditional.keys {
             let Some(row) = key.row(world) else { continue };
             let limits = Limits {

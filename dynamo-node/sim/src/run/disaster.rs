@@ -94,7 +94,8 @@ impl Run {
         gone.iter().for_each(|&at| world.stop(at, Stop::Killed));
         self.await_late_messages(self.options.setup.config.down_after_ms * 1_000 + 500_000)?;
         for test_key in 0..self.test_keys().min(4) {
-            let (before, timeout_ms) = (self.answered(), 3 * self.timeout_ms());
+            let before = self.answered();
+            let timeout_ms = 3 * self.timeout_ms();
             let action = ClientAction::Write {
                 context: None,
                 deletes: false,

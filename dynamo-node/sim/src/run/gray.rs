@@ -62,7 +62,8 @@ impl Run {
 
     fn offer_until_return(&mut self, profile: &Profile, load: &mut Load<'_>) -> Result<(), Violation> {
         loop {
-            let (now_us, mut commands) = (self.world.now_us, profile.requests_per_second);
+            let now_us = self.world.now_us;
+            let mut commands = profile.requests_per_second;
             if now_us < profile.healed_us {
                 let in_us = self.world.rng.below(SECOND_US);
                 load.write_twice(&mut self.world, &mut self.gateways, in_us);
@@ -101,7 +102,8 @@ impl Run {
         let Some(second) = self.gateways.sent.get(writes[1]).filter(|sent| sent.is_served()) else {
             return Ok(());
         };
-        let (row, value) = (second.row.clone(), second.value.clone());
+        let row = second.row.clone();
+        let value = second.value.clone();
         if self.read_value(&row)? == Some(value) {
             return Ok(());
         }

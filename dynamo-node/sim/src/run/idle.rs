@@ -26,11 +26,14 @@ const HOUR_MS: i64 = 3_600_000;
 impl Run {
     /// Checks that a converged cluster sends no records, and that no member reports missing data.
     pub(super) fn idle(&mut self) -> Result<(), Violation> {
-        let (mut quiet, mut loud) = (0, String::new());
+        let mut quiet = 0;
+        let mut loud = String::new();
         for _ in 0..SECONDS_MAX {
-            let (records, bytes) = (self.world.records_sent, self.world.bytes_sent);
+            let records = self.world.records_sent;
+            let bytes = self.world.bytes_sent;
             self.pause(1_000_000)?;
-            let (records, bytes) = (self.world.records_sent - records, self.world.bytes_sent - bytes);
+            let records = self.world.records_sent - records;
+            let bytes = self.world.bytes_sent - bytes;
             let members = self.world.members().len() as u64;
             let roots = ROOT_BYTES_MAX * u64::from(self.options.setup.partitions);
             let most = (IDLE_BYTES_MAX + roots) * members * members;
@@ -88,7 +91,8 @@ impl Run {
         let quorum = Some(self.world.scale().n());
         self.job(Job { test_key, action, strict: Some(true), quorum, timeout_ms: 4_000 })?;
         for _ in 0..2 * members.len() {
-            let (read, before) = (self.workload.history.reads.len(), self.answered());
+            let read = self.workload.history.reads.len();
+            let before = self.answered();
             self.read(test_key)?;
             let seen = self.workload.history.reads.get(read).map(|read| &read.siblings);
             let is_seen =

@@ -38,7 +38,8 @@ impl Run {
     /// Lists the key's partition on one owner, one key per page. `None` if a request fails.
     fn listed(&mut self, owner: usize, test_key: &TestKey) -> Result<Option<BTreeSet<Key>>, Violation> {
         let partition = self.world.current_state().partitions.of(Token::of(test_key.bucket, &test_key.key));
-        let (mut listed, mut after) = (BTreeSet::new(), None);
+        let mut listed = BTreeSet::new();
+        let mut after = None;
         loop {
             let verb = Verb::Keys(Keys { bucket: test_key.bucket, partition, after, limit: 1 });
             let id = RequestId(self.world.rng.draw_u128());

@@ -336,7 +336,8 @@ impl Run {
 
     /// Detects and describes a message storm.
     fn storm(&mut self) -> Option<String> {
-        let (now_us, events) = (self.world.now_us, self.world.events);
+        let now_us = self.world.now_us;
+        let events = self.world.events;
         let (from_us, before) = self.counted_from;
         if now_us >= from_us + STORM_US {
             self.counted_from = (now_us, events);

@@ -88,7 +88,8 @@ impl Run {
     }
 
     fn offer_load(&mut self, overload: Overload) -> Result<Requests, Violation> {
-        let (mut requests, victim) = (Requests::new(), self.world.machines.len() - 1);
+        let mut requests = Requests::new();
+        let victim = self.world.machines.len() - 1;
         let mut gateways = if self.world.setup.wan.is_some() {
             self.world.setup.machines_in(0)
         } else {
@@ -100,8 +101,8 @@ impl Run {
         {
             self.collect_until(due_us, &mut requests)?;
             let is_overloaded = OVERLOAD_US.contains(&due_us);
-            let (disk, mut puts_per_second) =
-                (&mut self.world.machine_mut(victim).disk, CAPACITY_PER_SECOND * 6 / 10);
+            let disk = &mut self.world.machine_mut(victim).disk;
+            let mut puts_per_second = CAPACITY_PER_SECOND * 6 / 10;
             match overload {
                 Overload::Burst(times) if is_overloaded => puts_per_second = times * CAPACITY_PER_SECOND,
                 Overload::SlowDisk => disk.slowness = if is_overloaded { 800 } else { 1 },

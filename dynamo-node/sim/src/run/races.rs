@@ -57,7 +57,8 @@ impl Run {
     }
 
     fn maintain(&mut self, operation: Maintenance) -> Result<(), Violation> {
-        let (target, world) = (self.target(), &self.world);
+        let target = self.target();
+        let world = &self.world;
         let state = world.current_state();
         let nodes = world.machines.iter().map(|machine| &machine.me);
         let spares =
@@ -118,8 +119,8 @@ impl Run {
     /// An owner of a raced key, usually the first.
     fn target(&mut self) -> usize {
         let world = &mut self.world;
-        let (partition, rank) =
-            (world.rng.pick(&self.races.partitions()), world.rng.pick(&[0, 0, 0, 0, 1, 2]));
+        let partition = world.rng.pick(&self.races.partitions());
+        let rank = world.rng.pick(&[0, 0, 0, 0, 1, 2]);
         let owner = world.current_state().ring.owners(partition).get(rank);
         owner.and_then(|&owner| world.position_of(owner)).expect("three owners")
     }

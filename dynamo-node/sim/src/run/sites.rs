@@ -8,7 +8,8 @@ impl Run {
     /// Cuts the first site off, stops one of its nodes and restarts another. Returns whether the layout allowed it.
     pub(super) fn site_isolation(&mut self) -> Result<bool, Violation> {
         let world = &mut self.world;
-        let (state, mut members) = (world.current_state(), world.members_in(0));
+        let state = world.current_state();
+        let mut members = world.members_in(0);
         if !state.has_sites()
             || state.quorum.r().max(state.quorum.w()) == state.quorum.n()
             || world.rng.chance(400)

@@ -24,8 +24,8 @@ impl Run {
                 self.world.alarm(at_us, Alarm::TypedBurst);
             }
         }
-        let (test_key, partitions) =
-            (self.workload.history.test_keys.first(), self.world.current_state().partitions);
+        let test_key = self.workload.history.test_keys.first();
+        let partitions = self.world.current_state().partitions;
         self.typed.target = test_key.map(|test_key| partitions.of(Token::of(test_key.bucket, &test_key.key)));
     }
 

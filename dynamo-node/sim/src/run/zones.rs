@@ -95,7 +95,8 @@ fn tolerates_loss_of(world: &World, zone: usize) -> bool {
     let state = world.current_state();
     let voters: Vec<NodeId> = state.voters().collect();
     let survives = |list: &[NodeId]| {
-        let (quorum, lost) = (quorum_of(state, list), inside(world, zone, list));
+        let quorum = quorum_of(state, list);
+        let lost = inside(world, zone, list);
         lost < usize::from(quorum.r().min(quorum.w())) && 2 * lost < list.len()
     };
     // The lists of a running operation are still to change.

@@ -8,7 +8,8 @@ use crate::world::StepResult;
 impl Cluster {
     /// Sends a command for each key at a fixed interval, through these nodes in turn, and waits for the results.
     pub fn commands(&mut self, kind: Kind, keys: &[String], nodes: &[usize], every_ms: u64) -> Vec<Sent> {
-        let (mut gateways, mut in_us) = (Gateways::default(), 0);
+        let mut gateways = Gateways::default();
+        let mut in_us = 0;
         for (key, node) in keys.iter().zip(nodes.iter().cycle()) {
             let command = (kind, self.row(key), "value".into());
             gateways.send(&mut self.world, in_us, node - 1, command);

@@ -58,7 +58,8 @@ impl Cluster {
         keys: &[String],
     ) -> usize {
         let mut asked: BTreeMap<CallId, (Row, RequestId)> = BTreeMap::new();
-        let (mut acknowledged, began_us) = (0, self.world.now_us);
+        let mut acknowledged = 0;
+        let began_us = self.world.now_us;
         for (key, wait_us) in keys.iter().map(|key| (Some(key), 100)).chain([(None, 5_000_000)]) {
             if let Some(key) = key {
                 let options = RequestOptions { strict: Some(true), ..RequestOptions::default() };

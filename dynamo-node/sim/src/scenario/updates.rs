@@ -102,7 +102,8 @@ impl NodeHandle<'_> {
     /// If it fails.
     pub fn converge(&mut self, key: &str, replicas: u8, operations: impl Into<Vec<Operation>>) {
         let mut quorums = Convergent::default();
-        (quorums.r, quorums.w) = (Some(replicas), Some(replicas));
+        quorums.r = Some(replicas);
+        quorums.w = Some(replicas);
         let mut update = Update::new(self.cluster.bucket, key_of(key), operations.into());
         update.convergent = Some(quorums);
         match self.request(None, Verb::Update(update)) {

@@ -48,7 +48,9 @@ impl Chooser<'_> {
     }
 
     fn any_quorums(&mut self) -> Quorums {
-        let (n, r, w) = (self.quorum.n(), self.quorum.r(), self.quorum.w());
+        let n = self.quorum.n();
+        let r = self.quorum.r();
+        let w = self.quorum.w();
         let (r, w) = self.rng.pick(&[(r, w), (r, w), (r, w), (1, 1), (1, 1), (1, w), (1, n), (n, 1)]);
         Quorums { r, w, is_strict: self.rng.chance(500) }
     }
@@ -103,7 +105,8 @@ impl Chooser<'_> {
 
     /// The first TTLs can pass during a fault. The later ones keep the key for the final read.
     fn renew(&mut self) -> Command {
-        let (position, is_string) = (self.position(), self.key.shape == Shape::Counter);
+        let position = self.position();
+        let is_string = self.key.shape == Shape::Counter;
         let ttl_ms = if position < 3 { 1_500 } else { 3_000_000 };
         if position == 0 && is_string {
             return Command::Put { value: Some(text(amount(0))), ttl_ms: Some(ttl_ms), read: None };
@@ -118,7 +121,8 @@ impl Chooser<'_> {
     }
 
     fn lock(&mut self) -> Command {
-        let (value, expiry) = (text(self.position()), Some(Expiry::Never));
+        let value = text(self.position());
+        let expiry = Some(Expiry::Never);
         self.update(vec![Operation::Set {
             value,
             expiry,
@@ -137,7 +141,8 @@ impl Chooser<'_> {
     }
 
     fn edit(&mut self) -> Command {
-        let (shape, position) = (self.key.shape, self.position());
+        let shape = self.key.shape;
+        let position = self.position();
         let operation = match (shape, self.rng.below(20)) {
             (_, 0..4) => return Command::Get,
             (Shape::Set | Shape::Map, 4..10) => {
@@ -162,7 +167,9 @@ impl Chooser<'_> {
     }
 
     fn reset(&mut self) -> Command {
-        let (shape, position, ttl) = (self.key.shape, self.position(), self.ttl());
+        let shape = self.key.shape;
+        let position = self.position();
+        let ttl = self.ttl();
         let value = text(amount(position));
         let read = self.key.entries.iter().rposition(|entry| entry.got().is_some());
         let read = read.filter(|_| self.rng.chance(600));
@@ -209,7 +216,8 @@ impl Chooser<'_> {
     /// Any request of the reference model. Few names are used, so that collections are often emptied.
     fn anything(&mut self) -> Command {
         let shape = if self.rng.chance(100) { self.rng.pick(&Shape::ALL) } else { self.key.shape };
-        let (value, ttl) = (text(self.position()), self.ttl());
+        let value = text(self.position());
+        let ttl = self.ttl();
         let expiry = self.rng.pick(&[Expiry::Never, ttl]);
         let operations = match self.rng.below(24) {
             0..4 => return Command::Get,
@@ -233,7 +241,8 @@ impl Chooser<'_> {
     }
 
     fn any_edit(&mut self, shape: Shape) -> Operation {
-        let (name, by) = (text(self.rng.pick(&SHARED)), self.rng.pick(&[1, 7, -1, 0]));
+        let name = text(self.rng.pick(&SHARED));
+        let by = self.rng.pick(&[1, 7, -1, 0]);
         match (shape, self.rng.below(10)) {
             (Shape::Counter, _) => Operation::Increment(by),
             (Shape::Set, 0) => self.pop(),

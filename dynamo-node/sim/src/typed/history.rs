@@ -35,7 +35,8 @@ impl Command {
         [r, w]: [Option<u8>; 2],
         strict: Option<bool>,
     ) -> Verb {
-        let (bucket, key) = (row.bucket(), row.key().clone());
+        let bucket = row.bucket();
+        let key = row.key().clone();
         match self.clone() {
             Self::Get => Verb::Get(Get { bucket, key, r, strict }),
             Self::Put { value, ttl_ms, read } => {
@@ -53,7 +54,9 @@ impl Command {
             }
             Self::Update { operations, is_convergent, version } => {
                 let mut convergent = Convergent::default();
-                (convergent.r, convergent.w, convergent.strict) = (r, w, strict);
+                convergent.r = r;
+                convergent.w = w;
+                convergent.strict = strict;
                 let mut update = Update::new(bucket, key, operations);
                 update.convergent = is_convergent.then_some(convergent);
                 update.preconditions.extend(version.map(Into::into));

@@ -111,7 +111,8 @@ impl Clients {
     }
 
     fn create(&mut self, world: &World, usage: Usage, shape: Shape) -> Option<usize> {
-        let (key, partitions) = (self.keys.len(), world.current_state().partitions);
+        let key = self.keys.len();
+        let partitions = world.current_state().partitions;
         let bucket = if usage == Usage::Linearizable {
             world.linearizable_bucket()?
         } else {
@@ -149,7 +150,8 @@ impl Clients {
 
     /// Increments a new counter through this machine, with the cluster's quorums. Returns its key.
     pub(crate) fn probe(&mut self, world: &mut World, machine: usize, timeout_us: u64) -> Option<usize> {
-        let (key, quorum) = (self.create(world, Usage::Edits, Shape::Counter)?, world.scale());
+        let key = self.create(world, Usage::Edits, Shape::Counter)?;
+        let quorum = world.scale();
         let operations = vec![Operation::Increment(element::amount(0))];
         let command = Command::Update { operations, is_convergent: true, version: None };
         let quorums = Quorums { r: quorum.r(), w: quorum.w(), is_strict: world.setup.strict };
@@ -251,7 +253,8 @@ impl Clients {
         if matches!(entry.command, Command::Put { .. }) {
             request.options.stamping = Stamping::At(sent_ms * 1_000);
         }
-        let (deadline_us, retries) = (world.now_us + timeout_us, Retries::new(request));
+        let deadline_us = world.now_us + timeout_us;
+        let retries = Retries::new(request);
         let oldest_version = world.oldest_version();
         client.request = Some(Sending { machine, deadline_us, retries, asked, oldest_version, call: None });
         client.entry = Some(key.entries.len());
@@ -261,7 +264,8 @@ impl Clients {
 
     fn attempt(&mut self, world: &mut World, mut client: Client) {
         let Client { key, entry: Some(entry), request: Some(sending), .. } = &mut client else { return };
-        let (machine, left_ms) = (sending.machine, sending.left_ms(world));
+        let machine = sending.machine;
+        let left_ms = sending.left_ms(world);
         let request = sending.retries.request(left_ms);
         world.trace.line(world.now_us, Some(machine), || format!("typed-{key} request {entry}: {request:?}"));
         // Gets and puts are retried elsewhere after a silence, which leaves late duplicates behind.

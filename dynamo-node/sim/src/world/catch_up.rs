@@ -127,7 +127,8 @@ impl World {
     fn missed_purges_while_dismissed(&self, position: usize) -> bool {
         let machine = self.machine(position);
         let (me, Some(persisted)) = (machine.me.node, &machine.disk.persisted) else { return false };
-        let (stale, current) = (&persisted.metadata.state, self.current_state());
+        let stale = &persisted.metadata.state;
+        let current = self.current_state();
         let [was, is] = [stale, current].map(|state| {
             state
                 .transition

@@ -25,7 +25,8 @@ impl World {
     }
 
     pub(super) fn possible(&self, Pair { low, high }: Pair) -> Option<Incarnations> {
-        let (one, other) = (self.machine(low), self.machine(high));
+        let one = self.machine(low);
+        let other = self.machine(high);
         let is_cut = self.network.is_cut(low, high)
             || self.network.is_cut(high, low)
             || self.streams.impairment(low, high).is_closed;

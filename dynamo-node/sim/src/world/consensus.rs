@@ -76,7 +76,8 @@ impl World {
     /// Records a store's vote.
     pub(super) fn note_motion(&mut self, position: usize, row: &Row, motion: &Motion) {
         let Some(record) = self.machine(position).disk.object(row) else { return };
-        let (ballot, is_pending) = (motion.ballot(), record.is_pending());
+        let ballot = motion.ballot();
+        let is_pending = record.is_pending();
         match motion {
             Motion::Commit(..) => {}
             _ if record.promised() != ballot => self.coverage.count("ballot preempted"),
@@ -166,7 +167,8 @@ impl World {
     /// Checks that a changed row shows only decided writes.
     pub(super) fn check_visible(&mut self, position: usize, row: &Row) {
         let Some(record) = self.machine(position).disk.object(row) else { return };
-        let (rounds, latest) = (self.consensus.get(row), record.clock.get(Actor::CONSENSUS));
+        let rounds = self.consensus.get(row);
+        let latest = record.clock.get(Actor::CONSENSUS);
         let is_decided =
             |(counter, request)| rounds.and_then(|all| all.versions.get(&counter)) == Some(&request);
         let has_decided_clock = latest == 0 || rounds.is_some_and(|all| all.counters.contains(&latest));

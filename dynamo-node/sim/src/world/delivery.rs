@@ -134,7 +134,8 @@ impl World {
             && let Body::Replicate(Replicate { row, fallback_for: None, .. })
             | Body::ReplicateEncoded(ReplicateEncoded { row, .. }) = &envelope.body
         {
-            let (owner, row) = (envelope.to, row.clone());
+            let owner = envelope.to;
+            let row = row.clone();
             let disk = &mut self.machine_mut(from).disk;
             let hint = disk.live.hinted(owner, &row);
             disk.live.delete_hint(owner, &row);

@@ -33,7 +33,9 @@ impl World {
         bytes: usize,
         ready_us: u64,
     ) -> Option<u64> {
-        let (from, to, now_us) = (self.setup.zone_of(from), self.setup.zone_of(to), self.now_us);
+        let from = self.setup.zone_of(from);
+        let to = self.setup.zone_of(to);
+        let now_us = self.now_us;
         let Some(wan) = self.setup.wan.filter(|_| from != to) else { return Some(ready_us) };
         let is_plain_queue = self.mutant == Some(Mutant::UnboundedQueue);
         let traffic = if is_plain_queue { Traffic::Control } else { body.traffic(bytes) };
@@ -60,7 +62,8 @@ impl World {
         }
         let incarnation = self.machine(from).incarnation;
         for to in (0..self.machines.len()).filter(|&to| to != from) {
-            let (backlog, key) = (self.backlog(from, to), (from, incarnation, to));
+            let backlog = self.backlog(from, to);
+            let key = (from, incarnation, to);
             let reported = &mut self.lanes.reported;
             let before = if backlog == Backlog::default() {
                 reported.remove(&key)

@@ -28,7 +28,9 @@ impl World {
             self.install(position);
         }
         let drawn = self.rng.draw_seed();
-        let (mut config, mutant, now_us) = (self.setup.config.clone(), self.mutant, self.now_us);
+        let mut config = self.setup.config.clone();
+        let mutant = self.mutant;
+        let now_us = self.now_us;
         if mutant == Some(Mutant::GossipsWithoutPause) {
             config.gossip_interval_ms = 1;
         }
@@ -104,7 +106,8 @@ impl World {
         let Some(machine) = machines.get_mut(position).filter(|machine| machine.is_running()) else { return };
         machine.node = None;
         machine.incarnation += 1;
-        (machine.frozen_until_us, machine.busy_until_us) = (0, 0);
+        machine.frozen_until_us = 0;
+        machine.busy_until_us = 0;
         machine.waiting.clear();
         let forgotten = machine.disk.stop(how, rng);
         self.stable_since_us = self.now_us;
@@ -131,7 +134,8 @@ impl World {
     /// Erases a stopped machine's disk, so that it starts with a fresh store.
     pub fn wipe(&mut self, position: usize) {
         let answers = {
-            let (state, me) = (self.current_state(), self.machine(position).me.node);
+            let state = self.current_state();
+            let me = self.machine(position).me.node;
             state.served_by(me).next().is_some()
         };
         self.note_differences(position, &MemoryStore::default());

@@ -82,7 +82,8 @@ impl World {
 
     /// Records the rows in which a disk differs from other contents.
     pub(super) fn note_differences(&mut self, machine: usize, other: &MemoryStore) {
-        let (own, mut rows) = (&self.machine(machine).disk.live, BTreeSet::new());
+        let own = &self.machine(machine).disk.live;
+        let mut rows = BTreeSet::new();
         for (one, other) in [(own, other), (other, own)] {
             let objects = one.objects.iter().filter(|(row, record)| other.objects.get(row) != Some(record));
             rows.extend(objects.map(|(row, _)| row.clone()));

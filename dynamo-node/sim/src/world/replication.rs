@@ -13,7 +13,8 @@ impl World {
         if !self.setup.changes_replicas() {
             return;
         }
-        let (from, to) = (self.current_state().quorum, state.quorum);
+        let from = self.current_state().quorum;
+        let to = state.quorum;
         let is_mixed = |state: &ClusterState| {
             let mut lists = state.partitions.iter().flat_map(|partition| state.placed(partition).lists());
             lists.any(|list| list.len() != usize::from(state.quorum.n()))

@@ -45,7 +45,8 @@ impl World {
         let lost = self.machine(position).me.node;
         let stay = target.keys().filter(|&&node| node != lost && state.members.contains_key(&node)).count();
         let waits = |machine: &Machine| {
-            let (node, is_new) = (machine.me.node, !machine.was_lost && machine.is_running());
+            let node = machine.me.node;
+            let is_new = !machine.was_lost && machine.is_running();
             is_new && !state.members.contains_key(&node) && !state.left.contains_key(&node)
         };
         stay >= usize::from(state.quorum.n()) || self.machines.iter().any(waits)
@@ -97,7 +98,8 @@ impl World {
     pub(super) fn note_start(&mut self, position: usize) {
         let machine = self.machine(position);
         let Some(persisted) = &machine.disk.persisted else { return };
-        let (state, me) = (&persisted.metadata.state, machine.me.node);
+        let state = &persisted.metadata.state;
+        let me = machine.me.node;
         if state.partitions.iter().any(|partition| state.placed(partition).is_filling(me)) {
             self.coverage.count("transfer resumed after a crash");
         }
@@ -444,7 +446,8 @@ impl World {
             let lacking =
                 rows.iter().find(|(row, record)| !is_excused(row) && !self.has_synced(at, row, record));
             if let Some((row, _)) = lacking {
-                let (name, owner) = (&self.machine(position).me.name, &owner.me.name);
+                let name = &self.machine(position).me.name;
+                let owner = &owner.me.name;
                 let message = format!(
                     "{name} gives up {row:?} of partition {partition}, and {owner} lacks something of it"
                 );

@@ -45,7 +45,8 @@ impl World {
         if away.is_none()
             && (!status.lacking.is_empty() || status.partitions_compared < status.partitions_owned)
         {
-            let (compared, owned) = (status.partitions_compared, status.partitions_owned);
+            let compared = status.partitions_compared;
+            let owned = status.partitions_owned;
             return Some(format!("that {compared} of its {owned} partitions are compared, and all are"));
         }
         let members = self.members();

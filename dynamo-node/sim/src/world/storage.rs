@@ -78,8 +78,8 @@ impl World {
     fn read_soon(&mut self, position: usize, ticket: Ticket, query: StoreQuery) {
         let Self { machines, rng, .. } = self;
         let Some(machine) = machines.get_mut(position) else { return };
-        let (incarnation, in_us) =
-            (machine.incarnation, machine.disk.read_us(rng) + machine.disk.read_lag.at(self.now_us));
+        let incarnation = machine.incarnation;
+        let in_us = machine.disk.read_us(rng) + machine.disk.read_lag.at(self.now_us);
         self.schedule_event(position, incarnation, in_us, Local::Read(ticket, Box::new(query)));
     }
 

@@ -186,7 +186,8 @@ impl World {
     }
 
     pub(super) fn enqueue(&mut self, from: usize, to: usize, body: &Body, payload: (Protocol, Bytes)) {
-        let (bytes, queued_us) = (payload.1.len(), self.now_us);
+        let bytes = payload.1.len();
+        let queued_us = self.now_us;
         self.bytes_sent += bytes as u64;
         let is_near = self.streams.distances.get(&(from, to)).is_none_or(Distance::is_near);
         let [control, values, background] = &mut self.streams.senders.entry((from, to)).or_default().lanes;
@@ -212,7 +213,9 @@ impl World {
     /// Sends what the link takes now, reports the backlog, and schedules the next call.
     pub(super) fn pump(&mut self, from: usize, to: usize) {
         let mut sender = std::mem::take(self.streams.senders.entry((from, to)).or_default());
-        let (now_us, path, incarnation) = (self.now_us, self.path(from, to), self.machine(from).incarnation);
+        let now_us = self.now_us;
+        let path = self.path(from, to);
+        let incarnation = self.machine(from).incarnation;
         let gets_receipts = !self.is_cut(to, from) && self.machine(to).frozen_until_us <= now_us;
         for lane in &mut sender.lanes {
             if gets_receipts {

@@ -73,9 +73,11 @@ fn step(disk: &mut Disk, rng: &mut Rng, ticket: u64, after: Option<Row>) -> Swep
 fn sweep_steps_are_atomic_and_resume_after_power_loss() {
     let mut found = BTreeSet::new();
     for seed in 0..64 {
-        let (mut disk, mut rng) = (Disk::new(4, None), Rng::new(seed));
+        let mut disk = Disk::new(4, None);
+        let mut rng = Rng::new(seed);
         let rows = (0..).map(|n: u32| Row::new(BucketId(1), Key::new(format!("key {n}")).unwrap()));
-        let (mut given_up, mut kept) = (0, 0);
+        let mut given_up = 0;
+        let mut kept = 0;
         for (ticket, row) in (0..).zip(rows) {
             let partition = partitions().of(row.token());
             *(if partition == SWEPT { &mut given_up } else { &mut kept }) += 1;

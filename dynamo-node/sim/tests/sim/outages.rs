@@ -28,7 +28,8 @@ fn assert_all(t: &Cluster, sent: &[Sent], origin_us: u64, holds: fn(&Sent) -> bo
 #[test]
 fn the_first_writes_on_a_minority_side_do_not_wait_until_the_owners_are_down() {
     for bucket in [LWW, SIBLINGS] {
-        let (mut t, keys) = (cluster(7), keys(180));
+        let mut t = cluster(7);
+        let keys = keys(180);
         t.bucket = bucket;
         assert!(keys.iter().any(|key| t.owners(key).iter().all(|&owner| owner > 2)));
         t.commands(Kind::Set, &keys, &[1, 2], 16);
@@ -42,14 +43,16 @@ fn the_first_writes_on_a_minority_side_do_not_wait_until_the_owners_are_down() {
 
 #[test]
 fn a_read_fails_at_once_if_too_many_owners_are_down() {
-    let (mut t, mut keys) = (cluster(5), keys(96));
+    let mut t = cluster(5);
+    let mut keys = keys(96);
     t.bucket = LWW;
     t.commands(Kind::Set, &keys, &[1], 1);
     let down = t.owners("key-0").split_off(1);
     down.iter().for_each(|&node| t.node(node).stop());
     t.advance(Config::default().down_after_ms + 2_000);
     keys.retain(|key| down.iter().all(|node| t.owners(key).contains(node)));
-    let (up, began_us): (Vec<_>, _) = ((1..=5).filter(|node| !down.contains(node)).collect(), t.world.now_us);
+    let up: Vec<_> = (1..=5).filter(|node| !down.contains(node)).collect();
+    let began_us = t.world.now_us;
     let sent = t.commands(Kind::Get, &keys, &up, 10);
     assert_all(&t, &sent, began_us, |sent| matches!(sent.result, Some((..300_000, Err(_)))));
 }

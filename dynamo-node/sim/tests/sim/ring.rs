@@ -30,7 +30,8 @@ fn run_load(t: &mut Cluster, ms: u64, count: &mut u32) {
     let until = t.now_ms() + ms;
     while t.now_ms() < until {
         for number in t.running() {
-            let (key, value) = (format!("key-{}", *count % 7), format!("value-{count}"));
+            let key = format!("key-{}", *count % 7);
+            let value = format!("value-{count}");
             let got = t.node(number).read(&key, &RequestOptions::default());
             let got = got.or_else(|_| t.another(number).read(&key, &RequestOptions::default()));
             let context = Some(got.expect("the get is answered").context);
@@ -191,7 +192,8 @@ fn a_removed_node_that_comes_back_with_old_data_stays_out() {
 #[test]
 fn leaving_node_hands_its_hints_to_current_owners() {
     let mut t = Cluster::of(5);
-    let (owners, others) = (t.owners("cart"), t.others("cart"));
+    let owners = t.owners("cart");
+    let others = t.others("cart");
     t.node(owners[2]).stop();
     t.advance(3_000);
     t.node(owners[0]).put("cart", "milk");

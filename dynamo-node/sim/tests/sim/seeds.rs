@@ -74,7 +74,8 @@ fn default_seeds_pass_with_full_coverage() {
 #[ignore = "slow"]
 fn runs_are_deterministic() {
     for seed in [1, 4, 6, 89, 1083, 2146] {
-        let (first, second) = (run_seed(seed), run_seed(seed));
+        let first = run_seed(seed);
+        let second = run_seed(seed);
         assert_eq!((first.hash, first.events), (second.hash, second.events), "seed {seed}");
     }
     assert_ne!(run_seed(1).hash, run_seed(2).hash);

@@ -38,7 +38,8 @@ fn put_survives_loss_of_the_coordinators_disk() {
 #[test]
 fn hint_is_handed_off() {
     let mut t = Cluster::of(5);
-    let (owners, others) = (t.owners("cart"), t.others("cart"));
+    let owners = t.owners("cart");
+    let others = t.others("cart");
     t.node(owners[2]).stop();
     t.advance(3_000);
     t.node(owners[0]).put("cart", "milk");
@@ -167,7 +168,8 @@ fn a_retry_through_another_node_leaves_one_write() {
 #[test]
 fn late_duplicate_does_not_resurrect_a_deleted_value() {
     let mut t = Cluster::of(5);
-    let (owners, other) = (t.owners("cart"), t.others("cart")[0]);
+    let owners = t.owners("cart");
+    let other = t.others("cart")[0];
     let retried = RequestOptions { id: Some(RequestId(77)), ..RequestOptions::default() };
     t.node(owners[0]).write("cart", Some("milk"), retried.clone()).unwrap();
     t.advance(1_000);
@@ -353,7 +355,8 @@ fn restored_node_advances_its_boot_number_without_catch_up() {
 fn members_own_address_overrides_stale_gossip() {
     let mut t = Cluster::with_setup(Setup { learns_addresses: true, ..Setup::of(3) });
     let last = t.world.members()[2];
-    let (other, node) = ((last + 1) % 3, t.world.machine(last).me.node);
+    let other = (last + 1) % 3;
+    let node = t.world.machine(last).me.node;
     t.world.introduce(other, node, ([127, 0, 0, 1], 9).into());
     t.advance(10_000);
     assert_eq!(t.world.member_with_wrong_status(None), None);

@@ -23,9 +23,11 @@ pub(super) fn arrange(
     input: &PlannerInput<'_>,
     draft: &Draft<'_>,
 ) -> Result<(Ring, BTreeMap<NodeId, u64>), NoPlacement> {
-    let (sites, before) = (draft.sites(), draft.ring_with_replacements());
+    let sites = draft.sites();
+    let before = draft.ring_with_replacements();
     sites.check(draft.quorum.n())?;
-    let (mut ring, mut ideals) = (Ring::default(), BTreeMap::new());
+    let mut ring = Ring::default();
+    let mut ideals = BTreeMap::new();
     for site in sites.iter() {
         let (lists, shares) = if sites::are_involved(input, draft) {
             let is_here = |member: &Member| site.iter().any(|candidate| candidate.zone == member.zone);
@@ -123,7 +125,8 @@ pub(super) fn assigned_lists(
     if input.reassignments.is_empty() {
         return Ok(Vec::new());
     }
-    let (partitions, n) = (input.ring.lists().len(), survey::replicas(draft.quorum, draft.members.len()));
+    let partitions = input.ring.lists().len();
+    let n = survey::replicas(draft.quorum, draft.members.len());
     if input.reassignments.iter().any(|change| ![0, partitions].contains(&change.load.len())) {
         let what = format!("the measured load does not cover the ring's {partitions} partitions");
         return Err(Rejection::refused(what, "run `rebalance` to measure it again"));

@@ -44,7 +44,9 @@ fn transfer(input: &PlannerInput<'_>) -> Option<Blocker> {
 }
 
 fn replicas(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Blocker> {
-    let (n, before, after) = (draft.quorum.n(), input.members.len(), draft.members.len());
+    let n = draft.quorum.n();
+    let before = input.members.len();
+    let after = draft.members.len();
     (after < usize::from(n) && after < before).then(|| {
         cluster_blocker(
             "replicas",

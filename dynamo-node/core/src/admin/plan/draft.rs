@@ -90,7 +90,9 @@ impl<'a> Draft<'a> {
     }
 
     fn with_valid_replicas(self) -> Result<Self, Rejection> {
-        let (input, n, members) = (self.input, self.quorum.n(), self.members.len());
+        let input = self.input;
+        let n = self.quorum.n();
+        let members = self.members.len();
         if n == input.quorum.n() {
             return Ok(self);
         }
@@ -123,7 +125,8 @@ impl<'a> Draft<'a> {
         let gone: Vec<String> =
             self.leaving.iter().chain(&self.lost).map(|&node| self.input.name_of(node)).collect();
         let left = self.members.len();
-        let (gone, members) = (gone.join(", "), if left == 1 { "member" } else { "members" });
+        let gone = gone.join(", ");
+        let members = if left == 1 { "member" } else { "members" };
         Err(Rejection::refused(
             format!(
                 "without {gone} there would be {left} {members} left, and {quorum} needs {least} to \
@@ -258,7 +261,8 @@ impl<'a> Draft<'a> {
     }
 
     fn admit(&mut self, node: NodeId, newcomer: &WaitingNode, zone: Name, weight: u32) {
-        let (name, address) = (newcomer.name.clone(), newcomer.address);
+        let name = newcomer.name.clone();
+        let address = newcomer.address;
         self.members.insert(node, Member { name, address, zone, weight, status: Status::Active });
         self.joining.insert(node);
     }

@@ -73,7 +73,8 @@ impl Suggestions<'_> {
     /// Goes part of the way from the current shares to the staged ones: up to the move limit, or halfway
     /// without one.
     fn partial_step(&mut self) {
-        let (now, staged) = (Weights::now(self.input, self.draft), Weights::staged(self.draft));
+        let now = Weights::now(self.input, self.draft);
+        let staged = Weights::staged(self.draft);
         if now == staged || !self.draft.replacements.is_empty() {
             return;
         }
@@ -132,7 +133,8 @@ impl Suggestions<'_> {
         if fits(STEPS) {
             return Some(STEPS);
         }
-        let (mut good, mut bad) = (None, STEPS);
+        let mut good = None;
+        let mut bad = STEPS;
         while good.unwrap_or(0) + 1 < bad {
             let middle = u64::midpoint(good.unwrap_or(0), bad);
             if fits(middle) { good = Some(middle) } else { bad = middle }

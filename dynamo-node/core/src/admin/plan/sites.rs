@@ -34,7 +34,8 @@ pub(super) fn check(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Result<(), R
     }
     let refuse =
         |what: &str, hint: &str| Err(Rejection::refused(format!("with replicas per zone, {what}"), hint));
-    let (n, after) = (draft.quorum.n(), zones(&draft.members));
+    let n = draft.quorum.n();
+    let after = zones(&draft.members);
     if input.quorum.n() != n || input.lists.values().any(|rules| rules.n != n) {
         return refuse(
             "their number can change only while there is one zone",
@@ -78,7 +79,8 @@ pub(super) fn warnings(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Vec<Strin
     if !are_changed(input, draft) {
         return Vec::new();
     }
-    let (before, after) = (zones(input.members), zones(&draft.members));
+    let before = zones(input.members);
+    let after = zones(&draft.members);
     let all = if after.len() == 2 { "both sites" } else { "every site" };
     let added = after.difference(&before).map(|zone| {
         format!(

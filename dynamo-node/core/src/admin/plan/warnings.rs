@@ -45,9 +45,13 @@ pub(super) fn warnings(
 
 /// Reports a change of N as a warning, because older tools have no other way to show it.
 fn resize(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
-    let (before, after) = (input.quorum, draft.quorum);
+    let before = input.quorum;
+    let after = draft.quorum;
     if before.n() != after.n() {
-        let (from, to, r, w) = (before.n(), after.n(), after.r(), after.w());
+        let from = before.n();
+        let to = after.n();
+        let r = after.r();
+        let w = after.w();
         return Some(format!("the replication factor changes from {from} to {to}, with R={r} and W={w}"));
     }
     let resized = input.ring.lists().iter().filter(|list| draft.resizes(list)).count();
@@ -56,14 +60,17 @@ fn resize(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
 }
 
 fn few_replicas(draft: &Draft<'_>) -> Option<String> {
-    let (n, nodes) = (draft.quorum.n(), draft.members.len());
+    let n = draft.quorum.n();
+    let nodes = draft.members.len();
     (nodes < usize::from(n)).then(|| {
         format!("every partition will be under-replicated ({nodes} of {n} replicas): add more nodes")
     })
 }
 
 fn few_zones(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
-    let (n, before, zones) = (draft.quorum.n(), zone_count(input.members), zone_count(&draft.members));
+    let n = draft.quorum.n();
+    let before = zone_count(input.members);
+    let zones = zone_count(&draft.members);
     let fewer = if zones < before { format!("{zones}, down from {before}") } else { zones.to_string() };
     (!input.local_quorums && zones < usize::from(n) && draft.members.len() >= usize::from(n))
         .then(|| format!("too few zones ({fewer}) for replication factor {n}: replicas will share a zone"))
@@ -87,7 +94,8 @@ fn nothing(draft: &Draft<'_>, movement: &Movement) -> Option<String> {
 /// The default weight is 1, whatever the members' weights are.
 fn light_joiner(input: &PlannerInput<'_>, movement: &Movement, step: &Step) -> Option<String> {
     let &Step::Join { node, weight, .. } = step else { return None };
-    let (name, median) = (input.name_of(node), median_weight(input.members));
+    let name = input.name_of(node);
+    let median = median_weight(input.members);
     (weight * LIGHT_FACTOR <= median).then(|| {
         let all: usize = input.ring.lists().iter().map(Vec::len).sum();
         format!(
@@ -99,7 +107,8 @@ fn light_joiner(input: &PlannerInput<'_>, movement: &Movement, step: &Step) -> O
 }
 
 fn other_zone(input: &PlannerInput<'_>, lost: NodeId, replacement: NodeId) -> Option<String> {
-    let (lost, replacement) = (input.members.get(&lost)?, input.waiting.get(&replacement)?);
+    let lost = input.members.get(&lost)?;
+    let replacement = input.waiting.get(&replacement)?;
     (lost.zone != replacement.zone).then(|| {
         format!(
             "{} replaces {} in zone {} but is configured for zone {}: if that is correct, stage `node \

@@ -55,10 +55,8 @@ impl Weights {
         let hundredths = |capacity: u64| (u128::from(capacity) * 100 / u128::from(most)).max(1);
         let capacities: BTreeMap<NodeId, u128> =
             capacities.into_iter().map(|(node, capacity)| (node, hundredths(capacity))).collect();
-        let (weights, all) = (
-            self.0.values().map(|&weight| u128::from(weight)).sum::<u128>(),
-            capacities.values().sum::<u128>(),
-        );
+        let weights = self.0.values().map(|&weight| u128::from(weight)).sum::<u128>();
+        let all = capacities.values().sum::<u128>();
         let share = |capacity: u128| u64::try_from(weights * capacity / all).unwrap_or(u64::MAX);
         let wanted = Self(capacities.into_iter().map(|(node, capacity)| (node, share(capacity))).collect());
         let ratios = self.0.iter().filter_map(|(node, &weight)| ratio(*wanted.0.get(node)?, weight));

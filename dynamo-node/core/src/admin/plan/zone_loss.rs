@@ -15,8 +15,11 @@ pub(super) fn warnings(draft: &Draft<'_>, after: &Ring) -> Vec<String> {
         return Vec::new();
     }
     let zone_of = |node: &NodeId| draft.members.get(node).map(|member| &member.zone);
-    let (quorum, members) = (draft.quorum, draft.members.len());
-    let (mut without_quorum, mut without_majority, mut most) = (Vec::new(), Vec::new(), 0);
+    let quorum = draft.quorum;
+    let members = draft.members.len();
+    let mut without_quorum = Vec::new();
+    let mut without_majority = Vec::new();
+    let mut most = 0;
     for zone in zones {
         let survivors = |list: &[NodeId]| list.iter().filter(|node| zone_of(node) != Some(zone)).count();
         let needed = usize::from(quorum.r().max(quorum.w()));

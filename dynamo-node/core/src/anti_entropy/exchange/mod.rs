@@ -211,7 +211,9 @@ impl Exchange {
         let place = self.differing.iter().rposition(|partition| !busy.contains(partition));
         let partition = self.differing.remove(place.filter(|&place| place > 0 && self.streams)?)?;
         self.differed.retain(|&differed| differed != partition);
-        let (peer, purpose, bucket) = (self.peer, self.purpose, self.bucket);
+        let peer = self.peer;
+        let purpose = self.purpose;
+        let bucket = self.bucket;
         Some(Plan { peer, purpose, partitions: vec![partition], request: None, bucket })
     }
 
@@ -321,7 +323,8 @@ impl Exchange {
                 self.on_differing_roots(cx, view, partitions, absent, epochs)
             }
             (ExchangeState::Sums { under, own }, AntiEntropyMessage::SumsReply { places, .. }) => {
-                let (under, own) = (std::mem::take(under), std::mem::take(own));
+                let under = std::mem::take(under);
+                let own = std::mem::take(own);
                 self.descent.push_differing(&under, &own, &places);
                 self.descend(cx, view)
             }
@@ -399,7 +402,8 @@ impl Exchange {
         records: Vec<(Row, Arc<Record>)>,
         purge_epoch: u64,
     ) -> Vec<Compared> {
-        let (me, exchange) = (cx.me.node, self.id);
+        let me = cx.me.node;
+        let exchange = self.id;
         let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
         let received: Vec<_> = records.into_iter().filter(|(row, _)| wanted.contains(row)).collect();
         wanted.retain(|row| !received.iter().any(|(arrived, _)| arrived == row));
@@ -534,7 +538,8 @@ impl Exchange {
     fn list(&mut self, cx: &mut Context<'_>) {
         self.stage = ExchangeState::Rows;
         if let Some(&partition) = self.differing.front() {
-            let (spans, after) = (self.listed.clone(), self.after.clone());
+            let spans = self.listed.clone();
+            let after = self.after.clone();
             self.send_request(cx, |op| AntiEntropyMessage::List { op, partition, spans, after });
         }
     }
@@ -553,7 +558,8 @@ impl Exchange {
             }
             DescentStep::List(spans) if self.streams => {
                 let own = self.differing.front().and_then(|partition| self.own.get(partition));
-                (self.listed, self.may_hold_rows) = (spans, own.is_some_and(|&(root, _)| root != 0));
+                self.listed = spans;
+                self.may_hold_rows = own.is_some_and(|&(root, _)| root != 0);
                 self.begin_page(cx, NextPage { after: None, bytes_min: 0 });
                 Vec::new()
             }

@@ -57,8 +57,9 @@ impl Exchange {
     pub(super) fn begin_page(&mut self, cx: &mut Context<'_>, NextPage { after, bytes_min }: NextPage) {
         self.after = after;
         let state = if self.may_hold_rows {
-            let (spans, after, limit) =
-                (self.listed.clone(), self.after.clone(), cx.config.compare_page_rows);
+            let spans = self.listed.clone();
+            let after = self.after.clone();
+            let limit = cx.config.compare_page_rows;
             let pending = Pending::Exchange(ExchangeStep::Own { exchange: self.id });
             cx.query(StoreQuery::Listed { spans, after, limit }, pending);
             PageState::Listing
@@ -86,7 +87,8 @@ impl Exchange {
             rows_max: cx.page_records(cx.config.compare_page_rows),
             bytes_max: *bytes,
         };
-        (*state, self.last_progress_at) = (PageState::Requested, cx.now.monotonic);
+        *state = PageState::Requested;
+        self.last_progress_at = cx.now.monotonic;
         self.send_request(cx, |op| {
             AntiEntropyMessage::Stream(Box::new(StreamRequest { op, partition, read }))
         });

@@ -34,7 +34,8 @@ mod tests {
             let keys: Vec<u8> = unsorted.iter().map(|entry| entry.0).collect();
             let mut map: SmallMap<u8, u8, 2> = decode_plain("map", &encode_plain(&unsorted)).unwrap();
             let mut set: SmallSet<u8, 2> = decode_plain("set", &encode_plain(&keys)).unwrap();
-            let (mut model_map, mut model_set) = (BTreeMap::from_iter(unsorted), BTreeSet::from_iter(keys));
+            let mut model_map = BTreeMap::from_iter(unsorted);
+            let mut model_set = BTreeSet::from_iter(keys);
             for (key, value) in changes {
                 prop_assert_eq!((map.get(&key), set.contains(&key)), (model_map.get(&key), model_set.contains(&key)));
                 if let Some(value) = value {

@@ -140,7 +140,8 @@ impl Admission {
                 break;
             };
             // The rest of an interrupted pause is dropped, or the debt would grow without bound.
-            (self.running, self.pause_until) = (Some((ticket, now)), now);
+            self.running = Some((ticket, now));
+            self.pause_until = now;
             effects.push(Effect::Store(ticket, StoreOp::Query(query)));
         }
     }

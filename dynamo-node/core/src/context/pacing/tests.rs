@@ -78,7 +78,8 @@ fn redundancy_comes_first_and_maintenance_still_advances() {
 #[test]
 fn settings_apply_while_a_job_runs() {
     let mut bench = Bench::new(1, &[Priority::Redundancy]);
-    let (idle, mut settings) = (bench.rates(None), BackgroundSettings::default());
+    let idle = bench.rates(None);
+    let mut settings = BackgroundSettings::default();
     settings.latency_objective_ms = 100;
     bench.admission.configure(settings);
     assert_eq!(bench.rates(SLOW), idle);
@@ -98,7 +99,8 @@ fn the_configured_node_minimum_raises_the_share() {
 #[test]
 fn a_failed_read_suspends_the_objective_for_a_while() {
     let mut bench = Bench::new(1, &[Priority::Redundancy]);
-    let (idle, throttled) = (bench.rates(None), bench.rates(SLOW));
+    let idle = bench.rates(None);
+    let throttled = bench.rates(SLOW);
     bench.admission.lift_throttle(bench.now);
     assert_eq!(bench.run(1_000, SLOW), idle);
     assert_eq!(bench.rates(SLOW), throttled);

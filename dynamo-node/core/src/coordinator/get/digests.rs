@@ -51,7 +51,8 @@ impl Digests {
 impl Get {
     /// Picks the nearest owner, unless the local read has answered. Traces and repairs want every record.
     pub(super) fn choose_source(&mut self, cx: &Context<'_>, view: View<'_>) {
-        let (me, members) = (cx.me.node, view.members);
+        let me = cx.me.node;
+        let members = view.members;
         let has_local = self.known.is_some() || self.intact_owners.contains(&me);
         if cx.quorum_rtt_ms == 0 || has_local || self.is_for_repair || self.log.is_enabled() {
             return;

@@ -41,7 +41,9 @@ impl Get {
 
     /// The merged responses, and the failure if there was no quorum.
     pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
-        let (needed, reached, uncompared) = (self.tally.needed(), self.tally.reached(), self.uncompared);
+        let needed = self.tally.needed();
+        let reached = self.tally.reached();
+        let uncompared = self.uncompared;
         let failure = Failure::QuorumNotMet { needed, reached, uncompared };
         (self.merged.zip(self.purge_epoch), (self.tally.verdict() != Verdict::Reached).then_some(failure))
     }

@@ -33,7 +33,8 @@ impl Get {
                     Reverse(hedging.last_fast_at(node)),
                 )
             });
-            (self.hedge_targets, self.is_hedged) = (self.others.drain(asked..).collect(), true);
+            self.hedge_targets = self.others.drain(asked..).collect();
+            self.is_hedged = true;
             // A round trip and a quarter for jitter: a hedge is cheaper than waiting for a retransmission.
             self.hedge_targets_at = self.hedge_targets_at.plus_ms(self.allowance_ms(view) * 5 / 8);
         }

@@ -332,10 +332,12 @@ impl Get {
         wanted: impl Fn(NodeId) -> bool,
     ) {
         for target in self.others.iter().filter(|target| wanted(target.node)) {
-            let (row, epoch) = (self.row.clone(), self.list.epoch);
+            let row = self.row.clone();
+            let epoch = self.list.epoch;
             self.log.asked(cx.now, target.node, target.fallback_for);
-            let (known, is_poll, wants_digest) =
-                (self.known, self.is_poll, self.wants_digest(view, target.node));
+            let known = self.known;
+            let is_poll = self.is_poll;
+            let wants_digest = self.wants_digest(view, target.node);
             // Only a hedged read saves the replica its disk read. The others also find corrupt copies.
             let known_leaf = known.and(self.known_leaf).filter(|_| self.is_hedged);
             cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf });
@@ -348,7 +350,8 @@ impl Get {
             Event::Applied(Outcome::Query(Found::Held { record, hash, leaf, purge_epoch })) => {
                 self.known_leaf = leaf;
                 let held = record.map_or(Held::Nothing, Held::Record);
-                let (validity, is_found) = (view.validity(&self.row), is_found(&held));
+                let validity = view.validity(&self.row);
+                let is_found = is_found(&held);
                 if self.on_response(cx, view, me, ReadResponse { held, hash, validity, purge_epoch }) {
                     return self.start_over();
                 }
@@ -480,7 +483,9 @@ impl Get {
         if self.caller.is_none() {
             return;
         }
-        let (needed, reached, uncompared) = (self.tally.needed(), self.tally.reached(), self.uncompared);
+        let needed = self.tally.needed();
+        let reached = self.tally.reached();
+        let uncompared = self.uncompared;
         let failure = if is_late {
             Failure::DeadlinePassed { needed, reached, uncompared }
         } else {

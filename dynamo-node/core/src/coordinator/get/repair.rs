@@ -24,7 +24,8 @@ impl Get {
 
     /// Whether owners were declared lost, and all the others but the corrupt one are intact. No more can be read.
     fn has_all_survivors(&self, view: View<'_>) -> bool {
-        let (owners, intact) = (&self.list.readers, self.intact_owners.len());
+        let owners = &self.list.readers;
+        let intact = self.intact_owners.len();
         let lost = owners.iter().filter(|&&owner| view.state().is_lost(owner)).count();
         self.is_for_repair && lost > 0 && intact > 0 && intact + lost + 1 >= owners.len()
     }
@@ -55,7 +56,8 @@ impl Get {
 
     /// N-W: how many owners may lack an acknowledged write. W is the lower of the cluster's and the bucket's.
     fn owners_without_a_write(&self, view: View<'_>) -> usize {
-        let (state, owners) = (view.state(), &self.list.readers);
+        let state = view.state();
+        let owners = &self.list.readers;
         let quorum = state.quorum_of(owners);
         usize::from(quorum.n() - quorum.w().min(state.bucket_quorum(owners, self.row.bucket()).w()))
     }
@@ -142,7 +144,8 @@ impl Get {
                 };
                 cx.update_row(view.synced(self.row.clone(), kind), Pending::Ignored);
             } else {
-                let (row, record) = (self.row.clone(), Arc::clone(&merged));
+                let row = self.row.clone();
+                let record = Arc::clone(&merged);
                 let durability = Durability::Synced;
                 let epoch = self.list.epoch;
                 let fallback_for = None;

@@ -92,7 +92,9 @@ impl Grants {
 
     /// Grants the claims that precede this node's own. No write may be running.
     pub(super) fn grant(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let (own, me, token) = (self.own, cx.me.node, view.arc(self.partition).first);
+        let own = self.own;
+        let me = cx.me.node;
+        let token = view.arc(self.partition).first;
         for (node, ticket) in self.deferred.extract_if(.., |&node, ticket| precedes((*ticket, node), own, me))
         {
             self.received.remove(&node);
@@ -106,7 +108,8 @@ impl Grants {
     /// Asks for the grants that the open claim lacks. Returns whether it has just succeeded.
     pub(super) fn pursue(&mut self, cx: &mut Context<'_>, view: View<'_>) -> bool {
         let Some(own) = self.own.filter(|_| !self.is_wanted(cx.me.node)) else { return false };
-        let (now, missing) = (cx.now.monotonic, self.missing(cx, view).collect::<Vec<_>>());
+        let now = cx.now.monotonic;
+        let missing = self.missing(cx, view).collect::<Vec<_>>();
         let waited_ms = now.since_ms(own.began);
         let is_impaired = !missing.is_empty()
             && waited_ms >= handover_ms(view)

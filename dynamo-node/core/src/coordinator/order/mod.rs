@@ -107,7 +107,8 @@ impl Order {
 
 /// In a converted bucket, the grants exclude plain writes by members that have yet to learn of the conversion.
 fn needs_grants(view: View<'_>, row: &Row) -> bool {
-    let (state, bucket) = (view.state(), row.bucket());
+    let state = view.state();
+    let bucket = row.bucket();
     state.is_ordered(bucket) || state.is_converted(bucket) || state.has_local_conditions(bucket)
 }
 
@@ -296,7 +297,8 @@ impl Coordinator {
             return;
         }
         self.hand_over_all(cx, view);
-        let (mut overdue, handover_ms) = (Vec::new(), handover_ms(view));
+        let mut overdue = Vec::new();
+        let handover_ms = handover_ms(view);
         // Under a fault, any turn may depend on the impaired node, and a put's latency comes before its order.
         let wait_max_ms = if view.members.has_impaired_neighbour() {
             handover_ms + cx.config.reroute_after_ms / 3

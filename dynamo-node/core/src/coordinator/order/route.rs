@@ -33,7 +33,9 @@ pub(in crate::coordinator) fn route(
     (row, request): (&Row, &Request),
     intake: Intake,
 ) -> Route {
-    let (me, state, verb) = (cx.me.node, view.state(), &request.verb);
+    let me = cx.me.node;
+    let state = view.state();
+    let verb = &request.verb;
     match caller {
         Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
             let nodes = candidates(view, (row, verb), intake == Intake::Relayed);
@@ -55,7 +57,9 @@ pub(in crate::coordinator) fn route(
 
 /// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
 fn candidates(view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Vec<NodeId> {
-    let (members, readers, convergent) = (view.members, view.local_readers_of(row), convergent(view, verb));
+    let members = view.members;
+    let readers = view.local_readers_of(row);
+    let convergent = convergent(view, verb);
     let is_sloppy = |quorums: Convergent| {
         Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
     };
@@ -92,6 +96,7 @@ pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId
 }
 
 pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
-    let (partition, owners) = (view.partition_of(row), view.local_readers_of(row));
+    let partition = view.partition_of(row);
+    let owners = view.local_readers_of(row);
     owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
 }

@@ -99,7 +99,8 @@ impl Limiter {
     /// Updates the baseline latency. A node that starts under load has no quiet period, so it uses its
     /// fastest response so far.
     fn update_baseline(&mut self, fastest_us: u64) {
-        let (is_quiet, is_first) = (self.period.waiting_max <= LIMIT_MIN, self.unloaded_us == 0);
+        let is_quiet = self.period.waiting_max <= LIMIT_MIN;
+        let is_first = self.unloaded_us == 0;
         self.was_quiet |= is_quiet && !is_first;
         if is_quiet || is_first || (!self.was_quiet && fastest_us < self.unloaded_us) {
             self.unloaded_us = fastest_us;
@@ -112,7 +113,8 @@ impl Limiter {
         if fastest_us >= self.unloaded_us {
             return;
         }
-        let (periods, best_us) = (periods + 1, best_us.min(fastest_us));
+        let periods = periods + 1;
+        let best_us = best_us.min(fastest_us);
         if periods < FASTER_PERIODS {
             self.faster = Some((periods, best_us));
         } else {
@@ -246,7 +248,8 @@ mod tests {
         (0..2 * CONCURRENCY_THRESHOLD).for_each(|_| limiter.began());
         for (period, took_ms) in (4..).zip([150, 1, 150, 150, 1, 150, 1, 150]) {
             limiter.began();
-            let (began, now) = (Instant((period * 100 - took_ms) * 1_000), Instant(period * 100_000));
+            let began = Instant((period * 100 - took_ms) * 1_000);
+            let now = Instant(period * 100_000);
             limiter.ended(began, now, 0, &Config::default());
             assert!(limiter.admits(0, &Config::default()), "{period}");
         }
@@ -267,7 +270,8 @@ mod tests {
                 assert!(limiter.admits(0, &Config::default()));
                 limiter.began();
             }
-            let (began, now) = (Instant(second * 1_000_000), Instant((second + 1) * 1_000_000));
+            let began = Instant(second * 1_000_000);
+            let now = Instant((second + 1) * 1_000_000);
             (0..CONCURRENCY_THRESHOLD).for_each(|_| limiter.ended(began, now, 0, &Config::default()));
         }
     }
@@ -276,8 +280,11 @@ mod tests {
     /// reads, which are mixed in afterwards. Returns the total rejections and the maximum latency of the last
     /// second.
     fn serve_across_sites(offered: usize) -> (usize, u64) {
-        let (mut limiter, config, mut queue) = (Limiter::default(), Config::default(), VecDeque::new());
-        let (mut refused, mut slowest_ms) = (0, 0);
+        let mut limiter = Limiter::default();
+        let config = Config::default();
+        let mut queue = VecDeque::new();
+        let mut refused = 0;
+        let mut slowest_ms = 0;
         for ms in 0..5_000 {
             let now = Instant(ms * 1_000);
             if ms < 1_000 || (offered < 40 && ms % 3 == 0) {

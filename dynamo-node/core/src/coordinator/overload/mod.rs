@@ -106,7 +106,8 @@ impl Overload {
         intake: Intake,
     ) -> Option<Request> {
         let Some(class) = class_of(&request) else { return Some(request) };
-        let (now, new) = (cx.now.monotonic, Applicant::new(cx, call, request, intake, class));
+        let now = cx.now.monotonic;
+        let new = Applicant::new(cx, call, request, intake, class);
         let first = self.queue.head(class, intake).unwrap_or(&new);
         let Some(cause) = self.limits.obstacle(cx, view, first) else { return Some(self.count(new).request) };
         // A client that backs off waits for a slot only while the other lanes would take them all.

@@ -47,7 +47,8 @@ impl Window {
         let now = cx.now.monotonic;
         self.in_flight -= bytes;
         if now.since_ms(self.period_began) >= PERIOD_MS + 2 * cx.quorum_rtt_ms {
-            (self.period_began, self.completed) = (now, 0);
+            self.period_began = now;
+            self.completed = 0;
         }
         if is_written {
             self.completed += bytes;

@@ -95,7 +95,8 @@ impl Put {
                 }
             }
         } else if is_over {
-            let (needed, reached) = (self.spread.needed(), self.spread.reached());
+            let needed = self.spread.needed();
+            let reached = self.spread.reached();
             self.fail(cx, view, Failure::OutcomeUnknown { needed, reached });
         }
         let is_covered = self.spread.uncovered().next().is_none();

@@ -34,7 +34,8 @@ impl Put {
         }
         let read_bytes = batch.read.as_ref().map_or(0, |(record, _)| record.value_bytes());
         let bytes = read_bytes + batch.updates.iter().map(Update::value_bytes).sum::<usize>();
-        let (params, list) = (RequestParams::for_update(cx, deadline, is_traced), view.preference_list(row));
+        let params = RequestParams::for_update(cx, deadline, is_traced);
+        let list = view.preference_list(row);
         let spread = Spread::plan(cx, view, list, settings, Some(bytes))?;
         let mut put = Self::new(cx, view, params, batch.request, (row.clone(), spread, settings), bytes);
         let (fresh, as_owner, absent) = put.prepare_store(cx, view);

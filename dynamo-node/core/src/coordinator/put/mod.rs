@@ -120,8 +120,8 @@ impl Put {
         let as_owner = spread.list.readers.contains(&cx.me.node);
         let holders = spread.list.holders.iter().copied();
         // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
-        let (transfer_ms, delay_ms) =
-            (transfer_ms(value_bytes as u64), view.members.measured_delay_ms(holders.clone()));
+        let transfer_ms = transfer_ms(value_bytes as u64);
+        let delay_ms = view.members.measured_delay_ms(holders.clone());
         let hint_after_ms =
             cx.config.hint_after_ms + view.members.measured_delay_ms(spread.list.all_holders()) + transfer_ms;
         // Over a far link it needs several round trips to open the congestion window.
@@ -171,7 +171,8 @@ impl Put {
 
     /// The caller, and the failure to report on abort: the put may have been written.
     pub(super) fn into_caller(self) -> (Option<Caller>, Failure) {
-        let (needed, reached) = (self.spread.needed(), self.spread.reached());
+        let needed = self.spread.needed();
+        let reached = self.spread.reached();
         (self.response.caller().or(self.log.into_caller()), Failure::OutcomeUnknown { needed, reached })
     }
 

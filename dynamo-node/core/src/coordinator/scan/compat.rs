@@ -91,7 +91,8 @@ impl LegacyRead {
         if self.keys.after.as_ref().is_some_and(|key| Token::of(bucket, key) >= until) {
             return PageResult::Duplicate;
         }
-        (self.keys.after, self.keys.limit) = (page.next, KEYS_PAGE_MAX);
+        self.keys.after = page.next;
+        self.keys.limit = KEYS_PAGE_MAX;
         PageResult::Seeking
     }
 }

@@ -22,7 +22,8 @@ fn statuses(
 /// The partition's digest, if the owners have the same root and no hint was reported. Every member must have answered.
 pub(super) fn of_partition(round: &Round, merged: &Merged<'_>, partition: PartitionId) -> Option<Digest> {
     let statuses = || statuses(round, merged, partition);
-    let (root, reap_epoch) = (statuses().next()?.root?, statuses().map(|status| status.purge_epoch).max()?);
+    let root = statuses().next()?.root?;
+    let reap_epoch = statuses().map(|status| status.purge_epoch).max()?;
     let agree = statuses().all(|status| status.root == Some(root));
     (agree && merged.rows(round.reads_at).next().is_none()).then(|| Digest::new(partition, root, reap_epoch))
 }
@@ -34,7 +35,8 @@ pub(super) fn of_leaves(
     (partition, range): (PartitionId, TokenRange),
     has_all_members: bool,
 ) -> Option<LeafDigests> {
-    let (first, last) = (leaf_of(range.first), leaf_of(range.last));
+    let first = leaf_of(range.first);
+    let last = leaf_of(range.last);
     let first = first + u32::from(leaf_ends(first).0 < range.first);
     let last = last.checked_sub(u32::from(leaf_ends(last).1 > range.last)).filter(|&last| first <= last)?;
     let sent = |node: &NodeId| {
@@ -54,7 +56,9 @@ pub(super) fn of_leaves(
     digests.extend(hinted.filter(|leaf| (first..=last).contains(leaf)).map(|leaf| (leaf, None)));
 
     let mut leaves = LeafDigests::default();
-    (leaves.first, leaves.last, leaves.has_all_members) = (first, last, has_all_members);
+    leaves.first = first;
+    leaves.last = last;
+    leaves.has_all_members = has_all_members;
     leaves.reap_epoch = statuses(round, merged, partition).map(|status| status.purge_epoch).max()?;
     leaves.digests = digests.into_iter().collect();
     Some(leaves)

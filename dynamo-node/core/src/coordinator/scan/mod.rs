@@ -94,8 +94,9 @@ impl Scan {
         params: &RequestParams,
         verb: Verb,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let (RequestParams { caller, deadline, reader, .. }, state, now) =
-            (params, view.state(), cx.now.monotonic);
+        let RequestParams { caller, deadline, reader, .. } = params;
+        let state = view.state();
+        let now = cx.now.monotonic;
         let page = Page::new(state.partitions, state.protocol, verb)?;
         compat::check(cx, view, page.kind)?;
         let overrides = Overrides { r: page.rest.r, ..Overrides::default() };
@@ -378,7 +379,8 @@ impl Scan {
     fn find_disputed(&self, view: View<'_>, until: Token) -> Vec<Token> {
         let mut disputed = Vec::new();
         for &(partition, _) in &self.round.window {
-            let (owners, rest) = (view.local_readers(partition), self.page.range_of(partition));
+            let owners = view.local_readers(partition);
+            let rest = self.page.range_of(partition);
             let range = TokenRange { last: rest.last.min(until), ..rest };
             let merged = Merged::of(&self.round, &self.hints, false, owners, (partition, range));
             let rows = merged.rows(self.reader.wall).filter(|(_, versions)| versions.is_disputed());
@@ -428,7 +430,8 @@ impl Scan {
     fn timed_out(&self, view: View<'_>) -> Failure {
         let count = |nodes: usize| u8::try_from(nodes).unwrap_or(u8::MAX);
         if let Some(&partition) = self.page.remaining.front().filter(|_| !self.round.window.is_empty()) {
-            let (owners, range) = (view.local_readers(partition), self.page.range_of(partition));
+            let owners = view.local_readers(partition);
+            let range = self.page.range_of(partition);
             let Merged { counted, uncompared, .. } =
                 Merged::of(&self.round, &self.hints, false, owners, (partition, range));
             let needed = self.r(view, owners);

@@ -244,7 +244,10 @@ fn range_of(request: &RecordScan) -> Result<Scan, Failure> {
         return Err(Failure::Malformed { reason: "a scan needs at least one bucket".to_owned() });
     };
     let mut scan = Scan::new(bucket);
-    (scan.first, scan.last, scan.limit, scan.r) = (request.first, request.last, request.limit, request.r);
+    scan.first = request.first;
+    scan.last = request.last;
+    scan.limit = request.limit;
+    scan.r = request.r;
     Ok(scan)
 }
 
@@ -261,13 +264,15 @@ fn of_list(
             format!("a listing takes at most {LISTING_PARTITIONS_MAX} partitions, in ascending order");
         return Err(Failure::Malformed { reason });
     }
-    let (last, count) = (list.last().copied().unwrap_or(PartitionId(0)), partitions.count());
+    let last = list.last().copied().unwrap_or(PartitionId(0));
+    let count = partitions.count();
     if last.0 >= count {
         return Err(Failure::Malformed {
             reason: format!("there is no partition {last}; the ring has {count}"),
         });
     }
     let mut scan = Scan::new(bucket).after(after);
-    (scan.last, scan.limit) = (partitions.last_token(last), limit);
+    scan.last = partitions.last_token(last);
+    scan.limit = limit;
     Ok((scan, list.into()))
 }

@@ -112,7 +112,8 @@ impl Round {
 
     /// Sends the request to every member that has not responded and is not down.
     pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, page: &Page, disputed: &[Token]) {
-        let (op, &Scan { first, last, limit, .. }) = (self.op, &self.scan);
+        let op = self.op;
+        let &Scan { first, last, limit, .. } = &self.scan;
         for (&node, awaited) in self.awaited.iter_mut().filter(|(node, _)| view.members.is_not_down(**node)) {
             let body = match awaited.source.partitions().first() {
                 Some(&(partition, _)) if compat::is_needed(cx, view, node) => {
@@ -123,8 +124,10 @@ impl Round {
                 _ => {
                     let detail =
                         if self.value_sources.contains(&node) { ScanDetail::Values } else { page.detail };
-                    let (filter, source) = (page.filter.clone(), awaited.source.clone());
-                    let (leaves, disputed) = (page.leaves.clone(), disputed.to_vec());
+                    let filter = page.filter.clone();
+                    let source = awaited.source.clone();
+                    let leaves = page.leaves.clone();
+                    let disputed = disputed.to_vec();
                     Body::Scan(Box::new(ScanRead {
                         op,
                         filter,

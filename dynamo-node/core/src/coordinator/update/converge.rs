@@ -54,7 +54,8 @@ impl Converge {
     /// The batch is the convergent requests that have these settings.
     pub(super) fn new(row: Row, settings: Settings, waiters: VecDeque<Waiter>) -> Self {
         let deadline = waiters.iter().map(|waiter| waiter.deadline).min().unwrap_or(Instant(u64::MAX));
-        let (mut batch, mut queue) = (Vec::new(), VecDeque::new());
+        let mut batch = Vec::new();
+        let mut queue = VecDeque::new();
         for waiter in waiters {
             if waiter.is_convergent && waiter.settings == settings && batch.len() < BATCH_MAX {
                 batch.push(waiter);
@@ -179,7 +180,8 @@ impl Converge {
         let half_ms = self.latest_deadline().since_ms(cx.now.monotonic).div_ceil(2);
         let wait_ms =
             if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms + cx.quorum_rtt_ms) };
-        let (op, deadline) = (cx.ids.operation(), cx.now.monotonic.plus_ms(wait_ms.max(1)));
+        let op = cx.ids.operation();
+        let deadline = cx.now.monotonic.plus_ms(wait_ms.max(1));
         let (get, step) =
             Get::for_update(cx, view, op, (&self.row, self.settings), deadline, self.is_traced());
         self.after_read(cx, view, get, (op, step))
@@ -217,7 +219,8 @@ impl Converge {
                 .extract_if(.., |waiter| waiter.needs_read())
                 .for_each(|waiter| waiter.fail(cx, view, &self.row, failure)),
         }
-        let (state, bucket) = (view.state(), self.row.bucket());
+        let state = view.state();
+        let bucket = self.row.bucket();
         if !state.has_local_conditions(bucket) {
             let is_decided =
                 read.as_ref().is_some_and(|(record, _)| record.is_decided_string(cx.cluster_time));
@@ -263,7 +266,8 @@ impl Converge {
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         };
-        let (target, deadline) = ((&self.row, self.settings), self.latest_deadline());
+        let target = (&self.row, self.settings);
+        let deadline = self.latest_deadline();
         let step = match Put::for_update(cx, view, op, target, batch, deadline, self.is_traced()) {
             Ok((put, step)) => {
                 self.batch.iter_mut().enumerate().for_each(|(slot, waiter)| waiter.slot = Some(slot));

@@ -48,7 +48,8 @@ impl Delegate {
         owners: Vec<NodeId>,
         deadline: Instant,
     ) -> Self {
-        let (untried, probed) = (owners.into(), Vec::new());
+        let untried = owners.into();
+        let probed = Vec::new();
         Self {
             caller,
             row,
@@ -117,7 +118,8 @@ impl Delegate {
         match self.untried.pop_front() {
             Some(owner) if is_alive => return self.send(cx, view, op, owner),
             Some(owner) => {
-                let (row, question) = (self.row.clone(), Question::Probe);
+                let row = self.row.clone();
+                let question = Question::Probe;
                 let probe =
                     VoteRequest { op, serial: 0, row, epoch: 0, purge_epoch: 0, known: None, question };
                 cx.send(owner, Body::AskVote(Box::new(probe)));
@@ -149,7 +151,8 @@ impl Delegate {
         request.timeout_ms = u32::try_from(left_ms - travel_ms).unwrap_or(u32::MAX);
         cx.send(owner, Body::Forward { op, request, sent_us: Some(cx.now.monotonic.0) });
         self.untried.extend(self.probed.drain(..));
-        (self.proposer, self.wake) = (Some(owner), self.deadline);
+        self.proposer = Some(owner);
+        self.wake = self.deadline;
         Step::Wait(self.wake)
     }
 
@@ -161,7 +164,8 @@ impl Delegate {
         };
         // A second proposer would only add to an overload.
         let is_final = matches!(failure, Failure::Busy { .. }) || cx.now.monotonic >= self.deadline;
-        (self.proposer, self.last_failure) = (None, Some(failure));
+        self.proposer = None;
+        self.last_failure = Some(failure);
         if is_final { self.give_up(cx, view) } else { self.try_next(cx, view, op, false) }
     }
 

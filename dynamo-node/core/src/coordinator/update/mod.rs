@@ -115,8 +115,10 @@ pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
     is_local.then(|| {
         // A synced majority of the site, which later conditions and consensus rounds both intersect (rule P21).
         let mut quorums = Convergent::default();
-        (quorums.r, quorums.w) = (Some(needed(view)), Some(needed(view)));
-        (quorums.strict, quorums.durability) = (Some(true), Some(Durability::Synced));
+        quorums.r = Some(needed(view));
+        quorums.w = Some(needed(view));
+        quorums.strict = Some(true);
+        quorums.durability = Some(Durability::Synced);
         quorums
     })
 }
@@ -134,7 +136,8 @@ fn needs_full_link(view: View<'_>, row: &Row, verb: &Verb) -> bool {
     if view.members.backlogs.is_empty() || convergent(view, verb).is_some() {
         return false;
     }
-    let (owners, bytes) = (view.placed(row).readers(), value_bytes(verb));
+    let owners = view.placed(row).readers();
+    let bytes = value_bytes(verb);
     let is_full = |&owner: &NodeId| view.members.is_link_full(owner, traffic_by_size(bytes), bytes);
     view.state().by_site(owners).any(|owners| {
         let usable = owners.iter().filter(|owner| view.members.is_responsive(**owner) && !is_full(owner));
@@ -265,7 +268,8 @@ impl Coordinator {
         (row, request): (Row, Request),
         owners: Vec<NodeId>,
     ) {
-        let (op, deadline) = (cx.ids.operation(), deadline_of(cx, &request));
+        let op = cx.ids.operation();
+        let deadline = deadline_of(cx, &request);
         let (step, operation) = if is_update(&request.verb) && !flaw!(cx.config, resends_after_silence) {
             let responded = owners.first().and_then(|first| self.updates.responded.get(first));
             let is_alive = responded.is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS);

@@ -87,7 +87,8 @@ impl Poll {
             view.list_of_every_site(&request.row)
         };
         let old_lists = view.state().by_site(view.placed(&request.row).current).count();
-        let (mut lists, mut holders) = (list.lists.clone(), list.holders.clone());
+        let mut lists = list.lists.clone();
+        let mut holders = list.holders.clone();
         if flaw!(cx.config, old_list_quorum) {
             lists.truncate(old_lists);
             holders.retain(|node| *node == cx.me.node || lists.iter().any(|list| list.contains(node)));
@@ -120,7 +121,9 @@ impl Poll {
             Question::Vote(_) => !is_owner || flaw!(cx.config, sends_before_sync),
             Question::Probe | Question::Read => false,
         };
-        let (began, have_proposal, found) = (cx.now.monotonic, Nodes::new(), Findings::default());
+        let began = cx.now.monotonic;
+        let have_proposal = Nodes::new();
+        let found = Findings::default();
         Self { request, began, is_released, have_proposal, found, lists, old_lists, required, voters }
     }
 
@@ -135,7 +138,9 @@ impl Poll {
 
     /// Sends the request to the acceptors that are next in order, and resends it to unresponsive ones.
     pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, batch: &mut [Waiter]) {
-        let (me, now, phase) = (cx.me.node, cx.now.monotonic, self.phase());
+        let me = cx.me.node;
+        let now = cx.now.monotonic;
+        let phase = self.phase();
         let old = self.lists.iter().take(self.old_lists);
         let asks_all = phase == RoundPhase::Commit
             || old.clone().all(|list| self.is_majority(list, |status| status == Status::Granted));

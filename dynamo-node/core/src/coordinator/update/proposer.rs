@@ -129,7 +129,8 @@ impl Proposer {
             }
             (Event::Submitted(mut waiter), state) => {
                 waiter.was_queued = self.waiting() > 0;
-                (self.deadline, self.state) = (self.deadline.min(waiter.deadline), state);
+                self.deadline = self.deadline.min(waiter.deadline);
+                self.state = state;
                 self.queue.push_back(*waiter);
             }
             (Event::Voted { from, reply }, State::Polling(poll))
@@ -242,7 +243,8 @@ impl Proposer {
         from: NodeId,
         reply: VoteReply,
     ) -> State {
-        let (is_own, phase) = (from == cx.me.node, poll.phase());
+        let is_own = from == cx.me.node;
+        let phase = poll.phase();
         if !matches!(reply.vote, KeyVote::Applied(_)) {
             trace::note(cx, &mut self.batch, from, phase, || trace::step_of(view, &reply.vote));
             if phase == RoundPhase::Accept && !poll.is_released {
@@ -252,7 +254,8 @@ impl Proposer {
         }
         match reply.vote {
             KeyVote::Applied(hash) if !poll.is_released => {
-                (poll.is_released, poll.request.known) = (true, hash);
+                poll.is_released = true;
+                poll.request.known = hash;
             }
             KeyVote::Applied(_) => {}
             KeyVote::Granted { record, purge_epoch } => {
@@ -271,7 +274,8 @@ impl Proposer {
             KeyVote::Outdated(raised)
                 if phase == RoundPhase::Accept && poll.is_released && flaw!(cx.config, restamps_accept) =>
             {
-                (self.purge_epoch, poll.request.purge_epoch) = (raised, raised);
+                self.purge_epoch = raised;
+                poll.request.purge_epoch = raised;
                 poll.set(from, Status::Unasked);
             }
             // Promises of an earlier epoch may have been purged.
@@ -310,7 +314,8 @@ impl Proposer {
             if !self.still_leads(cx, &record) && would_write(cx, view, &self.row, &self.batch, &record) {
                 return self.prepare(cx, view);
             }
-            (poll.is_released, poll.request.known) = (true, Some(record.hash()));
+            poll.is_released = true;
+            poll.request.known = Some(record.hash());
         }
         State::Polling(poll)
     }
@@ -409,11 +414,13 @@ impl Proposer {
         }
         self.release(cx, view);
         let is_contended = !winners.is_empty() && self.queue.iter().any(Waiter::is_swap);
-        (self.held, self.held_until) = (winners, cx.now.monotonic.plus_ms(HOLD_MS_MAX + cx.farthest_ms));
+        self.held = winners;
+        self.held_until = cx.now.monotonic.plus_ms(HOLD_MS_MAX + cx.farthest_ms);
         if !is_contended || self.deadline <= self.held_until {
             self.release(cx, view);
         }
-        (self.preemptions, self.stalls) = (0, 0);
+        self.preemptions = 0;
+        self.stalls = 0;
         State::Idle
     }
 

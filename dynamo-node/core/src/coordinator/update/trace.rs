@@ -77,7 +77,8 @@ pub(super) fn answer(
     if let Err(failure) = &result {
         cx.count_failure(failure);
     }
-    let (coordinator, owners) = (cx.me.node, view.placed(row).holders().to_vec());
+    let coordinator = cx.me.node;
+    let owners = view.placed(row).holders().to_vec();
     let of_update = |result, events| {
         let mut trace = Box::new(UpdateTrace::new(coordinator, owners.clone(), needed, result));
         trace.events = events;

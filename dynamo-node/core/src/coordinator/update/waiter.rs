@@ -116,7 +116,8 @@ impl Waiter {
         }
         let timeout_ms = u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms);
         let deadline = cx.now.monotonic.plus_ms(timeout_ms - TRACE_RETURN_MAX_MS.min(timeout_ms / 10));
-        let (attempts, stopwatch) = (Vec::new(), Stopwatch::start(cx, kind, view.partition_of(row)));
+        let attempts = Vec::new();
+        let stopwatch = Stopwatch::start(cx, kind, view.partition_of(row));
         Ok(Self {
             caller,
             identity,

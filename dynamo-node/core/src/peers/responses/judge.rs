@@ -81,9 +81,13 @@ impl Responses {
         cx: &Context<'_>,
         subjects: &[Subject<'_>],
     ) -> (Vec<NodeId>, Instant) {
-        let (now, me, (all, sites)) = (cx.now.monotonic, cx.me.node, self.groups(cx, subjects));
+        let now = cx.now.monotonic;
+        let me = cx.me.node;
+        let (all, sites) = self.groups(cx, subjects);
         let own_ms = self.peak_delay_ms(me);
-        let (mut unresponsive, mut again, mut jitter_ms) = (Vec::new(), Instant(u64::MAX), own_ms);
+        let mut unresponsive = Vec::new();
+        let mut again = Instant(u64::MAX);
+        let mut jitter_ms = own_ms;
         self.usual_near_ms = own_ms;
         for subject in subjects {
             let Some(record) = self.records.get_mut(&subject.node) else { continue };
@@ -94,8 +98,8 @@ impl Responses {
             let usual = |peaks: fn(&Group) -> &Peaks, own| {
                 peaks(site).median_without(own).or_else(|| peaks(&all).median_without(own))
             };
-            let (peak_ms, silence_ms) =
-                (record.network.peak_ms(), record.silence_ms(subject, now, self.resumed));
+            let peak_ms = record.network.peak_ms();
+            let silence_ms = record.silence_ms(subject, now, self.resumed);
             let usual_ms = usual(|group| &group.disks, record.disk.peak_ms()).unwrap_or(0);
             let disk = Delay { ms: record.disk.take_new_ms(now), usual_ms, is_disk: true };
             let ms = record.network.take_new_ms(now).max(silence_ms).saturating_sub(subject.round_trip_ms);
@@ -132,8 +136,8 @@ impl Responses {
                 again = again.min(now.plus_ms(if is_silent { RECHECK_MS } else { timeout_ms.div_ceil(2) }));
             }
         }
-        (self.usual_ms, self.usual_disk_ms) =
-            (jitter_ms.min(cx.config.forward_after_ms / 2), all.disks.typical());
+        self.usual_ms = jitter_ms.min(cx.config.forward_after_ms / 2);
+        self.usual_disk_ms = all.disks.typical();
         self.update_reports(me, now, subjects);
         (unresponsive, again)
     }
@@ -143,7 +147,8 @@ impl Responses {
         cx: &Context<'_>,
         subjects: &[Subject<'a>],
     ) -> (Group, BTreeMap<Option<&'a Name>, Group>) {
-        let (mut all, mut sites) = (Group::default(), BTreeMap::<_, Group>::new());
+        let mut all = Group::default();
+        let mut sites = BTreeMap::<_, Group>::new();
         for subject in subjects.iter().filter(|subject| subject.is_reachable) {
             let Some(record) = self.records.get(&subject.node) else { continue };
             for group in [&mut all, sites.entry(subject.site).or_default()] {

@@ -103,7 +103,8 @@ impl Lateness {
         }
         let episode =
             self.episode.get_or_insert(Episode { since: now, confirmed: now, late_ms: 0, worst: delay });
-        (episode.confirmed, episode.late_ms) = (now, episode.late_ms + late_ms);
+        episode.confirmed = now;
+        episode.late_ms += late_ms;
         if delay.ms >= episode.worst.ms || delay.is_disk != episode.worst.is_disk {
             episode.worst = delay;
         }
@@ -117,10 +118,14 @@ impl Lateness {
     }
 
     pub(super) fn report(&self, now: Instant) -> Option<Outlier> {
-        let (Episode { since, late_ms, worst, .. }, mut outlier) = (self.episode?, Outlier::default());
-        (outlier.since_ms, outlier.last_late_ms) = (now.since_ms(since), now.since_ms(self.last_late));
-        (outlier.late_ms, outlier.is_disk) = (late_ms, worst.is_disk);
-        (outlier.delay_ms, outlier.usual_ms) = (worst.ms, worst.usual_ms);
+        let Episode { since, late_ms, worst, .. } = self.episode?;
+        let mut outlier = Outlier::default();
+        outlier.since_ms = now.since_ms(since);
+        outlier.last_late_ms = now.since_ms(self.last_late);
+        outlier.late_ms = late_ms;
+        outlier.is_disk = worst.is_disk;
+        outlier.delay_ms = worst.ms;
+        outlier.usual_ms = worst.usual_ms;
         Some(outlier)
     }
 }

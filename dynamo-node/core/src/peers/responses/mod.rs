@@ -110,7 +110,8 @@ impl Responses {
     /// The probes in flight are lost.
     pub(super) fn on_connection_changed(&mut self, node: NodeId) {
         if let Some(record) = self.records.get_mut(&node) {
-            (record.probes, record.is_unconfirmed) = (Probes::default(), true);
+            record.probes = Probes::default();
+            record.is_unconfirmed = true;
         }
     }
 
@@ -124,8 +125,8 @@ impl Responses {
     ) -> Option<bool> {
         let record = self.records.get_mut(&node)?;
         let sent = record.probes.answered(sent)?.max(self.resumed);
-        (record.last_delay_ms, record.is_unconfirmed) =
-            (now.since_ms(sent).saturating_sub(round_trip_ms), false);
+        record.last_delay_ms = now.since_ms(sent).saturating_sub(round_trip_ms);
+        record.is_unconfirmed = false;
         let delay_ms = record.last_delay_ms.max(queue_ms);
         record.network.record(now, delay_ms);
         record.shortest.record(now, record.last_delay_ms);

@@ -32,7 +32,8 @@ impl Series {
             sorted.sort_unstable();
             self.peak_ms = self.seconds[0].max(sorted[SECONDS - RECURRENCES]);
             self.seconds.rotate_right(1);
-            (self.seconds[0], self.second_began) = (0, now);
+            self.seconds[0] = 0;
+            self.second_began = now;
         }
         self.new_ms = self.new_ms.max(delay_ms);
         self.seconds[0] = self.seconds[0].max(delay_ms.min(PEAK_MAX_MS));

@@ -51,7 +51,8 @@ proptest! {
 
     #[test]
     fn records_whose_summaries_agree_merge_into_one_like_them(steps in history(true, 40), now_ms in 0..100_u64) {
-        let (records, wall) = (World::after(&steps, Bounds::NONE).older, Timestamp(now_ms));
+        let records = World::after(&steps, Bounds::NONE).older;
+        let wall = Timestamp(now_ms);
         let summaries: Vec<_> = records.iter().map(|record| (record, record.summary(|| record.hash()))).collect();
         for &(a, of_a) in &summaries {
             prop_assert_eq!(of_a.is_visible(wall), a.is_visible(wall));
@@ -213,7 +214,8 @@ proptest! {
         let step = Step::Write { at: 0, seen, spec };
         free.take(&step);
         bound.take(&step);
-        let (after, written) = (&free.replicas[0], &free.writes.last().unwrap().write);
+        let after = &free.replicas[0];
+        let written = &free.writes.last().unwrap().write;
         let has_siblings = after.siblings.len() > 1;
         let live = before.siblings.values().filter(|sibling| !sibling.is_expired(written.wall)).count();
         let is_full = live.max(before.siblings.len() / EXPIRED_SIBLINGS_FACTOR as usize) >= siblings_max as usize;
@@ -236,7 +238,8 @@ proptest! {
                 spec.wall += ahead;
             }
         }
-        let (one, other) = (World::after(&steps, Bounds::NONE), World::after(&shifted, Bounds::NONE));
+        let one = World::after(&steps, Bounds::NONE);
+        let other = World::after(&shifted, Bounds::NONE);
         for (one, other) in one.older.iter().zip(&other.older) {
             prop_assert_eq!(live(one), live(other));
             prop_assert!(one.clock.iter().eq(other.clock.iter()));
@@ -249,7 +252,8 @@ proptest! {
         closer in 1..6_u64,
         cuts in (0..300_usize, 0..300_usize),
     ) {
-        let (from, to) = (cuts.0.min(cuts.1).min(ids.len()), cuts.0.max(cuts.1).min(ids.len()));
+        let from = cuts.0.min(cuts.1).min(ids.len());
+        let to = cuts.0.max(cuts.1).min(ids.len());
         let set = |ids: &[(u128, u64)]| {
             let mut set = Superseded::default();
             for &(request, generation) in ids {
@@ -262,7 +266,9 @@ proptest! {
             left.merge(right);
             left
         };
-        let (a, b, c) = (set(&ids[..from]), set(&ids[from..to]), set(&ids[to..]));
+        let a = set(&ids[..from]);
+        let b = set(&ids[from..to]);
+        let c = set(&ids[to..]);
         prop_assert!(united(a.clone(), &b).len() <= SUPERSEDED_MAX);
         prop_assert_eq!(united(a.clone(), &b), united(b.clone(), &a));
         prop_assert_eq!(united(united(a.clone(), &b), &c), united(a, &united(b, &c)));

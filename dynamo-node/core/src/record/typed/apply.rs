@@ -114,7 +114,8 @@ impl Typed {
     fn increment(&mut self, by: i128, author: Author, stamp: Stamp) {
         match self.entries.iter_mut().rfind(|entry| entry.dot.actor == author.dot.actor) {
             Some(Entry { item: Item::Total(total), dot, stamp: first }) => {
-                (*total, *dot) = (total.saturating_add(by), author.dot);
+                *total = total.saturating_add(by);
+                *dot = author.dot;
                 if flaw!(author, restamps_totals) {
                     *first = stamp;
                 }

@@ -132,7 +132,8 @@ impl UpdateBatch {
         record: &mut Arc<Record>,
         commit: impl FnOnce(&mut Arc<Record>, Edit),
     ) -> Vec<Result<Updated, Failure>> {
-        let (wall, expired) = (self.wall(), self.expired(record));
+        let wall = self.wall();
+        let expired = self.expired(record);
         // The owners that were not read may have extended the TTL, and a stored expiry would erase the collection there.
         let doubt = self
             .read_failure

@@ -41,7 +41,8 @@ impl Record {
 
     /// The deadline that leaves a typed key without a value; zero if it has none now.
     pub(crate) fn last_deadline(&self) -> Option<Timestamp> {
-        let (mut record, mut last) = (Cow::Borrowed(self), Timestamp(0));
+        let mut record = Cow::Borrowed(self);
+        let mut last = Timestamp(0);
         while record.has_value() {
             let Deadline { at, reset } = record.deadline()?;
             last = last.max(at);

@@ -62,9 +62,11 @@ fn history() -> impl Strategy<Value = Vec<(usize, u64, Step)>> {
 
 /// Every record that any replica ever held.
 fn states(history: &[(usize, u64, Step)]) -> Vec<Arc<Record>> {
-    let (mut replicas, mut states) = ([1, 2, 3].map(Replica::new), vec![Arc::<Record>::default()]);
+    let mut replicas = [1, 2, 3].map(Replica::new);
+    let mut states = vec![Arc::<Record>::default()];
     for ((at, skew_ms, step), elapsed_ms) in history.iter().zip((0..).step_by(3)) {
-        let (replica, now_ms) = (&mut replicas[*at], elapsed_ms + skew_ms);
+        let replica = &mut replicas[*at];
+        let now_ms = elapsed_ms + skew_ms;
         match step {
             Step::Update(operations) => _ = replica.run_all(now_ms, operations.clone()),
             Step::Put { value, ttl_ms, reads } => {
@@ -108,7 +110,8 @@ proptest! {
 
     #[test]
     fn summaries_tell_what_a_reader_finds(history in history(), picked in any::<[Index; 2]>(), now_ms in 0..170_u64) {
-        let (states, wall) = (states(&history), Timestamp(now_ms));
+        let states = states(&history);
+        let wall = Timestamp(now_ms);
         let summary = |record: &Record| record.summary(|| record.hash());
         for record in &states {
             prop_assert_eq!(summary(record).is_visible(wall), record.is_visible(wall));

@@ -178,7 +178,8 @@ impl Record {
 
     /// The members or fields of a set or map, and their size as the limits count it.
     pub fn collection_size(&self) -> Option<(u64, u64)> {
-        let (mut entries, mut bytes) = (0, 0);
+        let mut entries = 0;
+        let mut bytes = 0;
         let hidden = self.hidden_until().map(|(stamp, _)| stamp);
         // Concurrent writes of one name are adjacent.
         for same in self.entries().chunk_by(|one, next| one.item.name() == next.item.name()) {
@@ -235,7 +236,8 @@ impl Record {
 
 fn merged_entries(left: &Record, right: &Record) -> Vec<Entry> {
     let mut merged = Vec::with_capacity(left.entries().len().max(right.entries().len()));
-    let (mut lefts, mut rights) = (left.entries().iter().peekable(), right.entries().iter().peekable());
+    let mut lefts = left.entries().iter().peekable();
+    let mut rights = right.entries().iter().peekable();
     loop {
         let order = match (lefts.peek(), rights.peek()) {
             (Some(ours), Some(theirs)) => ours.id().cmp(&theirs.id()),

@@ -83,7 +83,8 @@ impl Typed {
 
     /// The value of the counter with this base. `None` without totals.
     pub(super) fn count(&self, base: i64) -> Option<i128> {
-        let (mut sum, mut start) = (None, None);
+        let mut sum = None;
+        let mut start = None;
         for entry in &self.entries {
             let Item::Total(mut total) = entry.item else { break };
             let applies =

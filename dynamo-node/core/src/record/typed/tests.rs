@@ -76,7 +76,8 @@ impl Replica {
         expires_ms: Option<u64>,
         reads: bool,
     ) {
-        let (wall, request) = (Timestamp(now_ms), self.request());
+        let wall = Timestamp(now_ms);
+        let request = self.request();
         let past = if reads { self.record.at(wall).past() } else { CausalContext::default() };
         let write = Write {
             request,
@@ -265,7 +266,8 @@ fn a_ttl_change_overrides_only_the_base_that_it_saw() {
 
 #[test]
 fn an_expired_key_is_purged_only_after_its_expiry_is_stored() {
-    let (mut a, late) = (Replica::new(1), Timestamp(100_000));
+    let mut a = Replica::new(1);
+    let late = Timestamp(100_000);
     a.run_all(1, vec![Operation::Increment(7), expire_at(10)]);
     assert!(!a.record.is_purgeable(late) && a.record.is_expiry_due(late));
     assert!(!a.record.is_expiry_due(Timestamp(11)), "a put with a slow clock could still be below it");
@@ -303,7 +305,8 @@ fn growth_past_a_limit_is_refused_but_a_merge_is_not() {
         |first: u64| (first..first + COLLECTION_ENTRIES_MAX).map(|n| n.to_string().into()).collect();
     a.run(1, Operation::AddMembers(members(0))).unwrap();
     b.run(1, Operation::AddMembers(members(10_000))).unwrap();
-    let (entries, max) = (COLLECTION_ENTRIES_MAX + 1, COLLECTION_ENTRIES_MAX);
+    let entries = COLLECTION_ENTRIES_MAX + 1;
+    let max = COLLECTION_ENTRIES_MAX;
     assert_eq!(a.run(2, add("new")), Err(OperationError::TooManyEntries { entries, max }));
     exchange(&mut a, &mut b);
     assert_eq!(a.run(3, Operation::CountMembers), Ok(Output::Integer(8_192)));
@@ -311,7 +314,8 @@ fn growth_past_a_limit_is_refused_but_a_merge_is_not() {
     let Contents::Collection(merged, _) = a.contents(3) else { panic!() };
     assert!(Replica::new(3).run(4, Operation::Replace(merged, Expiry::Never)).is_ok(), "it can be restored");
 
-    let (mut map, max) = (Replica::new(4), COLLECTION_BYTES_MAX);
+    let mut map = Replica::new(4);
+    let max = COLLECTION_BYTES_MAX;
     map.run(1, set_field("a", vec![0; usize::try_from(max).unwrap() - 1])).unwrap();
     assert_eq!(
         map.run(1, set_field("b", "")),
@@ -330,7 +334,8 @@ fn growth_past_a_limit_is_refused_but_a_merge_is_not() {
 #[test]
 #[ignore = "slow"]
 fn a_million_changes_leave_a_set_the_size_of_its_members() {
-    let (mut replicas, now_ms) = ([1, 2, 3].map(|actor| Replica::new(u64::MAX - actor)), 1_800_000_000_000);
+    let mut replicas = [1, 2, 3].map(|actor| Replica::new(u64::MAX - actor));
+    let now_ms = 1_800_000_000_000;
     let member = |n: u64| format!("{n:08}");
     replicas[0].run(now_ms, Operation::AddMembers((0..10).map(|n| member(n).into()).collect())).unwrap();
     let first = replicas[0].bytes();
@@ -350,7 +355,8 @@ fn a_million_changes_leave_a_set_the_size_of_its_members() {
 
 #[test]
 fn a_counter_grows_by_restarts_and_stays_readable() {
-    let (mut a, now_ms) = (Replica::new(u64::MAX), 1_800_000_000_000);
+    let mut a = Replica::new(u64::MAX);
+    let now_ms = 1_800_000_000_000;
     for restart in 1..=4_000 {
         a.run(now_ms + restart, Operation::Increment(1_000)).unwrap();
         a.restart();

@@ -59,7 +59,8 @@ impl Record {
     /// Deadlines up to `wall` must have been applied.
     pub(crate) fn synthetic_sibling(&self, wall: Timestamp) -> Option<client::Sibling> {
         let (data_type, contents) = self.typed_contents(wall)?;
-        let (changed, expires_ms) = (self.typed.as_ref()?.changed, contents.expires_ms());
+        let changed = self.typed.as_ref()?.changed;
+        let expires_ms = contents.expires_ms();
         let value = match contents {
             Contents::Value(value, _) => value,
             Contents::Collection(collection, _) => collection.encode(),

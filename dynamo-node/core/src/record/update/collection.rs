@@ -84,8 +84,10 @@ impl Draft {
 
     /// Returns how many were new.
     fn set_fields(&mut self, fields: &[(Value, Value)]) -> Result<usize, OperationError> {
-        let (held, fields) = (self.fields()?, fields.iter().cloned().collect::<BTreeMap<_, _>>());
-        let (mut new, mut bytes) = (0, self.collection_bytes);
+        let held = self.fields()?;
+        let fields = fields.iter().cloned().collect::<BTreeMap<_, _>>();
+        let mut new = 0;
+        let mut bytes = self.collection_bytes;
         for (field, value) in &fields {
             let old = held.get(field);
             new += usize::from(old.is_none());
@@ -148,7 +150,8 @@ impl Draft {
     ) -> Option<&mut Collection> {
         let mut names = names.into_iter().peekable();
         names.peek()?;
-        (self.is_changed, self.collection_bytes) = (true, bytes);
+        self.is_changed = true;
+        self.collection_bytes = bytes;
         if self.change.contents == Contents::Absent {
             self.change.contents = Contents::Collection(empty, self.deadline(Expiry::BucketDefault));
         }
@@ -201,13 +204,15 @@ impl Draft {
         }
         let grown = |size, before| if size > before { size } else { 0 };
         let Environment { collection_limits: limits, value_bytes_max, .. } = self.environment;
-        let (entries, bytes) = (grown(entries, entries_before), grown(bytes, self.collection_bytes));
+        let entries = grown(entries, entries_before);
+        let bytes = grown(bytes, self.collection_bytes);
         check_size(entries, limits.entries_max(), bytes, limits.bytes_max(value_bytes_max))
     }
 }
 
 fn check_size(entries: usize, entries_max: u64, bytes: usize, bytes_max: u64) -> Result<(), OperationError> {
-    let (entries, bytes) = (entries as u64, bytes as u64);
+    let entries = entries as u64;
+    let bytes = bytes as u64;
     if entries > entries_max {
         Err(OperationError::TooManyEntries { entries, max: entries_max })
     } else if bytes > bytes_max {

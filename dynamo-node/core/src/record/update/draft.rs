@@ -178,7 +178,8 @@ impl Draft {
         match (self.deadline(expiry), &mut self.change.contents) {
             (Some(at_ms), _) if at_ms <= self.environment.now_ms => self.delete(),
             (deadline, Contents::Value(_, expires_ms) | Contents::Collection(_, expires_ms)) => {
-                (*expires_ms, self.is_changed) = (deadline, true);
+                *expires_ms = deadline;
+                self.is_changed = true;
             }
             _ => {}
         }
@@ -195,7 +196,9 @@ impl Draft {
         for name in std::mem::take(&mut self.new_names) {
             self.change.names.remove(&name);
         }
-        (self.change.contents, self.change.is_reset, self.is_changed) = (contents, true, true);
+        self.change.contents = contents;
+        self.change.is_reset = true;
+        self.is_changed = true;
     }
 
     pub(super) fn deadline(&self, expiry: Expiry) -> Option<u64> {

@@ -77,7 +77,8 @@ pub fn evaluate(
     environment: Environment,
 ) -> Result<Evaluation, Failure> {
     check(update, environment.value_bytes_max)?;
-    let (version, contents) = (Version::of_siblings(siblings), Contents::of(siblings));
+    let version = Version::of_siblings(siblings);
+    let contents = Contents::of(siblings);
     let is_applied = update.preconditions.iter().all(|precondition| precondition.holds(version));
     let mut updated = Updated::new(is_applied, version, environment.now_ms);
     if !is_applied || update.operations.is_empty() {
@@ -109,7 +110,8 @@ fn run(update: &Update, draft: &mut Draft, updated: &mut Updated) -> Result<(), 
     let is_undone =
         result.is_err() || updated.results.iter().any(|result| result.as_ref().is_err_and(aborts));
     if let Some(before) = before.filter(|_| is_undone) {
-        (*draft, updated.is_written) = (before, false);
+        *draft = before;
+        updated.is_written = false;
     }
     result
 }

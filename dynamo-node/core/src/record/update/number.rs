@@ -24,7 +24,8 @@ pub(super) fn float(bytes: &[u8]) -> Result<f64, OperationError> {
 
 /// Rounds to the decimals of the operands, so that 0.1 + 0.2 is 0.3, as with the wider floats of Redis.
 pub(super) fn add_floats(left: &[u8], right: &[u8]) -> Result<String, OperationError> {
-    let (left, right) = (float(left)?, float(right)?);
+    let left = float(left)?;
+    let right = float(right)?;
     let decimals = |number: f64| number.to_string().split_once('.').map_or(0, |(_, decimals)| decimals.len());
     let rounded = format!("{:.*}", decimals(left).max(decimals(right)).min(DECIMALS_MAX), left + right);
     let sum = rounded.parse().ok().filter(|sum: &f64| sum.is_finite()).ok_or(OperationError::NotFinite)?;

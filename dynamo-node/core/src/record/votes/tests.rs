@@ -47,7 +47,8 @@ fn acceptors() -> impl Strategy<Value = [Record; 3]> {
             motions.map(|motions| {
                 let mut record = Record::default();
                 for (kind, round) in motions {
-                    let (ballot, proposal) = (ballot(round), proposal(&chain(policy, 1..=round)));
+                    let ballot = ballot(round);
+                    let proposal = proposal(&chain(policy, 1..=round));
                     let motion = match kind {
                         0 => Motion::Prepare(ballot),
                         1 => Motion::Accept(ballot, proposal),
@@ -96,7 +97,8 @@ proptest! {
 
 #[test]
 fn a_proposal_is_hidden_until_its_commit_and_rejected_below_a_promise() {
-    let (mut record, next) = (Record::default(), proposal(&chain(ConflictPolicy::Siblings, [1])));
+    let mut record = Record::default();
+    let next = proposal(&chain(ConflictPolicy::Siblings, [1]));
     record.vote(Motion::Prepare(ballot(2))).unwrap();
     record.vote(Motion::Accept(ballot(1), next.clone())).unwrap();
     assert!(!record.is_pending() && !record.is_empty());

@@ -123,7 +123,8 @@ impl Deficits {
 
     /// A member with deficit d gets its k-th slot at a pseudorandom point in the k-th of d equal intervals.
     fn schedule_member(&mut self, member: usize, zone: usize) {
-        let (given, short) = (self.given.at(member), self.short.at(member));
+        let given = self.given.at(member);
+        let short = self.short.at(member);
         let jitter = jitter_hash(member, given) & 0xffff;
         let due = ((((given as u64) << 16) + jitter) << 20) / (short as u64).max(1);
         self.queue.set(member, zone, (given < short).then_some(due));
@@ -132,7 +133,8 @@ impl Deficits {
     /// A zone's k-th slot is due after k + 1 intervals. The jitter shrinks as its deficit grows, so a zone
     /// that must be on every list misses none.
     fn schedule_zone(&mut self, zone: usize) {
-        let (given, short) = (self.zones_given.at(zone) as u64, self.zones_short.at(zone) as u64);
+        let given = self.zones_given.at(zone) as u64;
+        let short = self.zones_short.at(zone) as u64;
         let lists = (self.lists as u64).max(1);
         let freedom = (lists.saturating_sub(short) << 15) / lists;
         let jitter = (freedom * (jitter_hash(zone, self.zones_given.at(zone)) & 0xffff)) >> 16;

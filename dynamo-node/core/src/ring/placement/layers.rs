@@ -42,7 +42,8 @@ impl Layers {
             rank: Table::filled(NO_MEMBER, layout.members().len()),
             first: vec![0],
         };
-        let (mut newest, mut moves) = (from, 0);
+        let mut newest = from;
+        let mut moves = 0;
         // Members that are `moves` moves away, layer by layer.
         let mut equals: Vec<usize> = Vec::new();
         loop {
@@ -93,7 +94,8 @@ impl Layers {
 
     /// Finds a member of the next layer that may take this slot at that layer's cost.
     pub(super) fn receiver(&self, layout: &Layout<'_>, slot: usize, donor: usize) -> Option<usize> {
-        let (partition, rank) = (layout.partition(slot), self.rank.at(donor));
+        let partition = layout.partition(slot);
+        let rank = self.rank.at(donor);
         let moves = self.near_to_far.get(rank)?.moves;
         let vacancy = layout.vacancy(partition, donor);
         let equal = self.near_to_far.get(rank + 1).filter(|layer| layer.moves == moves);

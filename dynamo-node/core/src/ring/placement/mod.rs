@@ -91,7 +91,8 @@ pub struct ListRule {
 
 impl ListRule {
     pub fn new(candidates: &[Candidate], n: u8) -> Result<Self, NoPlacement> {
-        let (members, n) = (Members::new(candidates, n)?, usize::from(n));
+        let members = Members::new(candidates, n)?;
+        let n = usize::from(n);
         Ok(Self { zone_max: members.zone_replicas_max(n), members, n })
     }
 
@@ -137,7 +138,8 @@ pub fn rearrange_at_most(
     moves_max: u32,
 ) -> Result<Placement, NoPlacement> {
     let members = Members::new(candidates, n)?;
-    let (n, moves_max) = (usize::from(n), moves_max as usize);
+    let n = usize::from(n);
+    let moves_max = moves_max as usize;
     let held = held(before, &members);
     let quotas = Quotas::new(&members, before.lists().len(), n, &held);
     let mut layout = Layout::from_previous(&members, before, n, &held, &quotas);

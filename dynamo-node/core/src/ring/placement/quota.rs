@@ -106,7 +106,8 @@ fn fix(
         weights.iter().map(|weight| (weight * level.replicas).min(cap * level.weight)).sum()
     };
     let held: Vec<u128> = weights.iter().map(held).collect();
-    let (mut below, mut above) = (0, 0);
+    let mut below = 0;
+    let mut above = 0;
     for ((held, bounds), _) in held.iter().zip(bounds).zip(&*fixed).filter(|(_, fixed)| fixed.is_none()) {
         below += (bounds.least * level.weight).saturating_sub(*held);
         above += held.saturating_sub(bounds.most * level.weight);
@@ -141,7 +142,8 @@ fn weights(members: &Members, zone: &[usize]) -> Vec<u128> {
 
 /// Each zone's bounds, and each member's ideal share within them.
 fn ideals(members: &Members, partitions: usize, n: usize) -> (Vec<Bounds>, Vec<Ideal>) {
-    let (cap, zones) = (partitions as u128, members.by_zone());
+    let cap = partitions as u128;
+    let zones = members.by_zone();
     let most = members.zone_replicas_max(n);
     let bounds: Vec<Bounds> =
         zones.iter().map(|zone| bounds(zone.len().min(most), zones.len(), n, cap)).collect();

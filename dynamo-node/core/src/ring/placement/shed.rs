@@ -42,7 +42,8 @@ pub(super) fn shed(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize) {
 }
 
 fn queue_below(below: &mut Queue, layout: &Layout<'_>, quotas: &Quotas, member: usize) {
-    let (load, zone) = (layout.load(member), layout.members().zone(member));
+    let load = layout.load(member);
+    let zone = layout.members().zone(member);
     below.set(member, zone, (load < quotas.of(member)).then(|| quotas.fullness(member, load)));
     below.set_zone_by_first(zone);
 }
@@ -64,7 +65,9 @@ fn best_offer(layout: &Layout<'_>, below: &Queue, open: &mut MovableSlots, donor
     let (emptiest, _) = below.zones().next()?;
     let held = layout.held(donor);
     let from = usize::try_from(jitter_hash(donor, held.len()) % (held.len() as u64).max(1)).unwrap_or(0);
-    let (mut best, mut offers, mut unmovable): (Option<Offer>, _, _) = (None, 0, Vec::new());
+    let mut best: Option<Offer> = None;
+    let mut offers = 0;
+    let mut unmovable = Vec::new();
     for rank in open.ranks_from(donor, from) {
         let Some(offer) = held.get(rank).and_then(|&slot| offer(layout, below, donor, slot)) else {
             unmovable.push(rank);

@@ -192,7 +192,8 @@ fn hints_for_a_deleted_bucket_are_dropped() {
     let mut fixture = Fixture::of(5);
     let carts = use_bucket(&mut fixture, "carts", BucketConfigPatch::default());
     let owners = fixture.owners("cart");
-    let (away, others) = (owners[2], &owners[..2]);
+    let away = owners[2];
+    let others = &owners[..2];
     fixture.stop(away);
     fixture.run_for(6_000);
     fixture.put(others[0], "cart", "milk");

@@ -24,7 +24,8 @@ fn read(fixture: &mut Fixture) -> Got {
 /// Builds a command's write, from a gateway whose clock is `ahead_ms` fast.
 fn request(fixture: &mut Fixture, command: Command, ahead_ms: u64, w: u8) -> Request {
     fixture.now_ms += 1;
-    let (got, now_ms) = (command.reads_first().then(|| read(fixture)), fixture.now_ms + ahead_ms);
+    let got = command.reads_first().then(|| read(fixture));
+    let now_ms = fixture.now_ms + ahead_ms;
     let mutation = command.decide(got.as_ref(), ConflictPolicy::Lww, now_ms * 1_000).unwrap().unwrap();
     let options = mutation.stamping.into();
     let put = Put { w: Some(w), ..mutation.into_put(fixture.bucket(), Key::new("page").unwrap()) };
@@ -35,7 +36,8 @@ fn request(fixture: &mut Fixture, command: Command, ahead_ms: u64, w: u8) -> Req
 
 /// Runs a request until it is acknowledged, and returns its attempts.
 fn complete(fixture: &mut Fixture, node: u64, request: Request) -> Vec<Request> {
-    let (mut retries, mut attempts) = (Retries::new(request), Vec::new());
+    let mut retries = Retries::new(request);
+    let mut attempts = Vec::new();
     loop {
         attempts.push(retries.request(4_000));
         let result = fixture.send(node, retries.request(4_000));

@@ -168,7 +168,8 @@ fn a_counter_stays_exact_whenever_the_node_that_takes_it_over_is_wiped() {
             b,
             &[Change::Join { node: name(4), weight: 1, zone: None }, Change::Leave { node: name(a) }],
         );
-        let (mut last, mut unknown) = (1, 0);
+        let mut last = 1;
+        let mut unknown = 0;
         for step in 0..=12 {
             if step == wiped_at {
                 wipe(&mut fixture, 4);
@@ -182,7 +183,8 @@ fn a_counter_stays_exact_whenever_the_node_that_takes_it_over_is_wiped() {
             match outcome(increment(&mut fixture, b)) {
                 Ok(sum) => {
                     assert!((last + 1..=last + 1 + unknown).contains(&sum), "{sum} after {last}");
-                    (last, unknown) = (sum, 0);
+                    last = sum;
+                    unknown = 0;
                 }
                 Err(outcome) => {
                     assert_ne!(step, 12, "the new owner votes in the end");

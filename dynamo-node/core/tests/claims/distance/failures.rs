@@ -13,7 +13,9 @@ fn cut_off(fixture: &mut Fixture, zone: u64) -> Vec<u64> {
 fn gets_and_puts_do_not_wait_for_a_lost_zone() {
     for round_trip_ms in [RTT_MS, 300] {
         let fixture = &mut sites(round_trip_ms);
-        let (others, began_ms, mut keys) = (cut_off(fixture, 0), fixture.now_ms, Vec::new());
+        let others = cut_off(fixture, 0);
+        let began_ms = fixture.now_ms;
+        let mut keys = Vec::new();
         // The zone is up, then suspect, then down.
         for pair in others.repeat(100).windows(2) {
             if fixture.now_ms > began_ms + 8_000 {

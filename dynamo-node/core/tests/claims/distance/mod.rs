@@ -34,7 +34,8 @@ fn sites(round_trip_ms: u64) -> Fixture {
 
 fn use_bucket(fixture: &mut Fixture, policy: ConflictPolicy, linearizable: bool) {
     let patch = patch!(conflict_policy: Some(policy), linearizable: Some(linearizable)).into();
-    let (name, expects) = ("b".parse().unwrap(), BucketExpects::Absent);
+    let name = "b".parse().unwrap();
+    let expects = BucketExpects::Absent;
     fixture.admin(1, Command::ConfigureBucket { name, expects, patch }).unwrap();
     fixture.run_for(2_000);
     fixture.current_bucket = Some(fixture.bucket_named("b").unwrap());
@@ -141,7 +142,8 @@ fn a_later_write_from_another_zone_wins_and_needs_a_second_round_only_if_its_clo
     let fixture = &mut sites(RTT_MS);
     use_bucket(fixture, ConflictPolicy::Lww, false);
     for (node, ahead_ms, round_trips) in [(1, 0, 1), (2, 0, 1), (3, 2_000, 1), (4, 0, 2), (5, 0, 2)] {
-        let (began_ms, value) = (fixture.now_ms, node.to_string());
+        let began_ms = fixture.now_ms;
+        let value = node.to_string();
         let mut request = Request::new(RequestId(node.into()), began_ms, 5_000, put(fixture, KEY, &value, 2));
         request.options.stamping = Stamping::At((began_ms + ahead_ms) * 1_000);
         loop {
@@ -176,7 +178,8 @@ fn updates_from_every_zone_have_one_coordinator() {
 fn a_far_coordinator_that_has_just_responded_gets_an_update_without_a_probe() {
     let fixture = &mut sites(RTT_MS);
     use_bucket(fixture, ConflictPolicy::Lww, false);
-    let (node, update) = (fixture.owners(KEY)[1], Verb::Update(increment(fixture).or_convergent()));
+    let node = fixture.owners(KEY)[1];
+    let update = Verb::Update(increment(fixture).or_convergent());
     assert_eq!(timed(fixture, node, update.clone()).1, 4 * RTT_MS);
     timed(fixture, node, get(fixture, KEY, 3));
     assert_eq!(timed(fixture, node, update).1, 3 * RTT_MS);

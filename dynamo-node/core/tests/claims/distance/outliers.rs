@@ -19,7 +19,8 @@ fn cluster_of(nodes: u64, zones: u64) -> (Fixture, String) {
 
 /// Writes through node 1 every 100 ms. Returns each change in whether node 2 was asked, and the highest latency.
 fn writes(fixture: &mut Fixture, key: &str, count: u64) -> (Vec<bool>, u64) {
-    let (mut asked, mut slowest_ms) = (Vec::new(), 0);
+    let mut asked = Vec::new();
+    let mut slowest_ms = 0;
     for _ in 0..count {
         fixture.delivered.clear();
         slowest_ms = slowest_ms.max(timed(fixture, 1, put(fixture, key, "milk", 2)).1);

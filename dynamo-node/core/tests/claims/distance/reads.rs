@@ -42,7 +42,8 @@ fn a_digest_that_differs_counts_only_with_its_record() {
 fn the_value_comes_from_another_replica_if_the_nearest_is_silent_or_cannot_read() {
     for is_silent in [true, false] {
         let (mut fixture, node, [nearest, ..]) = without_a_near_owner();
-        let (row, fixture) = (fixture.row(KEY), &mut fixture);
+        let row = fixture.row(KEY);
+        let fixture = &mut fixture;
         if is_silent {
             fixture.stop(nearest);
         } else {

@@ -20,7 +20,8 @@ impl Checker<'_> {
         for (at, (test_key, required)) in
             test_keys.filter(|(_, (test_key, _))| test_key.bucket == listing.bucket)
         {
-            let (is_listed, key) = (listing.keys.contains(&test_key.key), &test_key.key);
+            let is_listed = listing.keys.contains(&test_key.key);
+            let key = &test_key.key;
             let problem = if let Some(write) = self.surviving_write(at, &required, at_us) {
                 self.report.live_keys_checked += 1;
                 (!is_listed).then(|| format!("lacks {key}, written by {}", self.describe(write)))

@@ -72,7 +72,8 @@ pub(super) fn search(entries: &[Entry], clock_jumped_us: u64, skew_ms: u64, chec
     let matters = |(_, entry): &(usize, &Entry)| entry.is_acknowledged() || entry.is_unknown_write();
     let requests: Vec<(usize, &Entry)> = entries.iter().enumerate().filter(matters).collect();
     // Each order is the set of requests that it has placed, as bits, and the state after them.
-    let (mut orders, mut visited) = (vec![(0_u64, Model::default())], BTreeSet::new());
+    let mut orders = vec![(0_u64, Model::default())];
+    let mut visited = BTreeSet::new();
     let mut furthest: Option<(usize, &Entry, Model)> = None;
     while let Some((placed, state)) = orders.pop() {
         let open = || requests.iter().copied().filter(|(position, _)| placed >> position & 1 == 0);

@@ -29,7 +29,8 @@ struct History<'a> {
 impl History<'_> {
     /// The other requests that began before this one ended.
     fn before(&self, read: &Step<'_>) -> impl Iterator<Item = &Step<'_>> {
-        let (marker, ended_us) = (read.marker, read.entry.ended_us);
+        let marker = read.marker;
+        let ended_us = read.entry.ended_us;
         self.steps.iter().filter(move |step| step.marker != marker && step.entry.began_us <= ended_us)
     }
 

@@ -144,7 +144,8 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits, coverage: &mut Covera
 fn until(entries: &[Entry], end_us: u64) -> Vec<Entry> {
     let mut entries: Vec<Entry> = entries.iter().filter(|entry| entry.began_us < end_us).cloned().collect();
     for entry in entries.iter_mut().filter(|entry| entry.ended_us >= end_us) {
-        (entry.response, entry.ended_us) = (Response::Unknown, u64::MAX);
+        entry.response = Response::Unknown;
+        entry.ended_us = u64::MAX;
     }
     entries
 }

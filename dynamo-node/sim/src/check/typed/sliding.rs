@@ -18,7 +18,8 @@ pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage)
         entries.iter().enumerate().map(|(at, entry)| Step::of(at, entry, entries)).collect();
     let mut pairs = steps.iter().flat_map(|read| steps.iter().map(move |renewal| (renewal, read)));
     pairs.find_map(|(renewal, read)| {
-        let (found, ended_us) = (read.found.as_ref()?, read.entry.ended_us);
+        let found = read.found.as_ref()?;
+        let ended_us = read.entry.ended_us;
         let deadline = renewal.deadline.filter(|at| {
             !at.may_have_passed(ended_us) && limits.must_be_visible(renewal.entry, read.entry)
         })?;

@@ -52,7 +52,8 @@ impl<'a> Step<'a> {
                 let got = read.and_then(|read| entries.get(read)?.got());
                 step.view = got.and_then(|got| view(&Contents::of(&got.siblings)));
                 step.added.extend(value.as_ref().map(|_| marker));
-                (step.resets, step.deadline) = (true, ttl_ms.map(|ttl_ms| Deadline::of(entry, ttl_ms)));
+                step.resets = true;
+                step.deadline = ttl_ms.map(|ttl_ms| Deadline::of(entry, ttl_ms));
             }
             (Command::Update { operations, .. }, Response::Updated(results)) => {
                 let outputs = operations.iter().zip(results);
@@ -83,7 +84,8 @@ impl<'a> Step<'a> {
             | (Operation::PopMembers { .. }, Some(Output::Members(names))) => self.remove(names),
             (Operation::PopMembers { .. }, None) => self.removes_any = true,
             (Operation::GetAndExpire(_), _) => {
-                (self.takes, self.removes_any) = (true, output.is_none());
+                self.takes = true;
+                self.removes_any = output.is_none();
                 self.removed.extend(self.view.iter().flat_map(View::keys));
             }
             (Operation::Delete, _) => self.resets = true,

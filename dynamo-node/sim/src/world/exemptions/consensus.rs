@@ -55,7 +55,8 @@ impl World {
 
     /// Records a wipe or a restore.
     pub(in crate::world) fn note_data_loss(&mut self, position: usize) {
-        let (state, node) = (self.current_state(), self.machine(position).me.node);
+        let state = self.current_state();
+        let node = self.machine(position).me.node;
         let mut placements = self.consensus.keys().map(|row| state.placed(state.partitions.of(row.token())));
         let is_joiner = placements.any(|placed| placed.is_holder(node) && !placed.current.contains(&node));
         self.coverage.add("new owner wiped while a decided key moved", is_joiner.into());

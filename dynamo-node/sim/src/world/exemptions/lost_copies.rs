@@ -45,7 +45,8 @@ impl World {
 
     /// When a row lost as many copies at once as a quorum writes. No repair brings such a write back.
     pub(crate) fn beyond_repair_us(&self, row: &Row) -> u64 {
-        let (losses, n) = (self.losses_of(row), self.setup.smallest_factor());
+        let losses = self.losses_of(row);
+        let n = self.setup.smallest_factor();
         let quorum = self.scale().w().min(self.setup.quorum.w()).min(n / 2 + 1);
         let mut times = losses.times();
         times.find(|&at_us| losses.copies(at_us, at_us) >= quorum).unwrap_or(u64::MAX)

@@ -17,7 +17,8 @@ use shared::wire::update::Operation;
 use super::{KEY, Kind, kind_of};
 
 fn hold_at_random(t: &mut Cluster, rng: &mut Rng) {
-    let (salt, per_mille) = (rng.draw(), rng.pick(&[0, 0, 100, 400]));
+    let salt = rng.draw();
+    let per_mille = rng.pick(&[0, 0, 100, 400]);
     // With some members left out, every vote of the others matters.
     let left_out: Vec<usize> = (0..rng.pick(&[0, 1, 1, 1, 2])).map(|_| rng.pick(&t.members())).collect();
     t.hold(move |from, to, body| {
@@ -47,8 +48,9 @@ fn is_rebuilt(t: &Cluster) -> bool {
 fn violation(seed: u64, flaws: Flaws) -> Option<String> {
     let mut rng = Rng::new(seed);
     let n = rng.pick(&[3, 3, 3, 5]);
-    let (nodes, spares, quorum) =
-        (usize::from(n), rng.pick(&[1, 2, 3]), Quorum::new(n, n / 2 + 1, n / 2 + 1).unwrap());
+    let nodes = usize::from(n);
+    let spares = rng.pick(&[1, 2, 3]);
+    let quorum = Quorum::new(n, n / 2 + 1, n / 2 + 1).unwrap();
     let mut setup = Setup { has_updates: true, spares, quorum, ..Setup::of(nodes) };
     setup.config.flaws = flaws;
     let mut t = Cluster::with_setup(setup);

@@ -77,7 +77,8 @@ fn version_lost_from_all_disks_may_be_decided_again() {
 fn is_repeated_version_reported(lose: impl Fn(&mut Cluster, usize)) -> bool {
     let setup = Setup { quorum: Quorum::new(1, 1, 1).unwrap(), has_updates: true, ..Setup::of(3) };
     let mut t = Cluster::with_setup(setup.with_purging());
-    let (owner, other) = (*t.owners(KEY).first().unwrap(), *t.others(KEY).first().unwrap());
+    let owner = *t.owners(KEY).first().unwrap();
+    let other = *t.others(KEY).first().unwrap();
     let put = || Operation::Put("milk".into(), Expiry::Never);
     let first = t.node(other).update(KEY, put()).unwrap().version;
     t.node(other).update(KEY, Operation::Delete).unwrap();
@@ -141,7 +142,8 @@ fn request(t: &mut Cluster, workload: &mut Workload, action: ClientAction, quoru
 
 /// Writes a value that lives for an hour, lets it vanish, and returns whether that is a violation.
 fn is_loss_reported(t: &mut Cluster, vanish: impl Fn(&mut Cluster, usize)) -> bool {
-    let (mut workload, ttl_ms) = (workload(), Some(HOUR_MS.unsigned_abs()));
+    let mut workload = workload();
+    let ttl_ms = Some(HOUR_MS.unsigned_abs());
     let write =
         ClientAction::Write { context: None, deletes: false, ttl_ms, durability: None, is_forged: false };
     request(t, &mut workload, write, 3);
@@ -177,8 +179,10 @@ fn a_value_may_expire_early_only_while_the_clocks_of_all_its_owners_are_ahead() 
 /// A member that is declared lost runs on, cut off from the others, and acknowledges a write with W=1.
 #[test]
 fn a_write_may_be_lost_if_only_a_removed_member_stored_it() {
-    let (mut t, mut workload) = (Cluster::of(4), workload());
-    let (lost, other) = (*t.owners(KEY).first().unwrap(), *t.others(KEY).first().unwrap());
+    let mut t = Cluster::of(4);
+    let mut workload = workload();
+    let lost = *t.owners(KEY).first().unwrap();
+    let other = *t.others(KEY).first().unwrap();
     t.world.destroy(lost - 1);
     t.advance(8_000);
     let removal = t.change(other, vec![Change::Remove { node: name(&format!("n{lost}")) }]).unwrap();
@@ -219,7 +223,8 @@ fn a_write_may_be_lost_if_only_a_removed_member_stored_it() {
 fn a_hint_must_survive_a_disaster_unless_its_owner_had_synced_it() {
     let must_survive = |is_delivered| {
         let mut t = Cluster::of(4);
-        let ([first, second, third], fallback) = (t.owners(KEY).try_into().unwrap(), t.others(KEY)[0]);
+        let [first, second, third] = t.owners(KEY).try_into().unwrap();
+        let fallback = t.others(KEY)[0];
         t.node(second).stop();
         t.node(third).stop();
         t.advance(8_000);
@@ -242,10 +247,13 @@ fn a_hint_must_survive_a_disaster_unless_its_owner_had_synced_it() {
 #[test]
 fn a_former_owner_may_lack_a_delivered_hint_only_if_all_its_successors_have_it() {
     let mut t = Cluster::of(4);
-    let (former, successor) = (t.owners(KEY)[0], t.others(KEY)[0]);
+    let former = t.owners(KEY)[0];
+    let successor = t.others(KEY)[0];
     t.node(former).put(KEY, "milk");
     t.settle();
-    let (id, row, record) = (t.world.machine(former - 1).me.node, t.row(KEY), t.record(former, KEY).clone());
+    let id = t.world.machine(former - 1).me.node;
+    let row = t.row(KEY);
+    let record = t.record(former, KEY).clone();
     assert!(!t.world.has_handed_over(id, &row, &record));
     let leave = t.change(successor, vec![Change::Leave { node: name(&format!("n{former}")) }]).unwrap();
     assert!(t.await_operation(leave));
@@ -256,7 +264,8 @@ fn a_former_owner_may_lack_a_delivered_hint_only_if_all_its_successors_have_it()
 
 #[test]
 fn a_client_does_not_retry_on_nodes_that_are_cut_off() {
-    let (mut t, mut workload) = (Cluster::of(3), workload());
+    let mut t = Cluster::of(3);
+    let mut workload = workload();
     t.node(1).stop();
     t.node(2).stop();
     workload.unreachable = vec![0, 1];

@@ -40,7 +40,8 @@ fn copies(t: &mut Cluster, nodes: usize) -> usize {
 fn a_leaving_fallback_does_not_reduce_the_copies_of_a_write() {
     for nodes in [4, 5] {
         let mut t = Cluster::of(nodes);
-        let (owners, fallback) = (owners(&t), write_with_a_hint(&mut t));
+        let owners = owners(&t);
+        let fallback = write_with_a_hint(&mut t);
         t.hold(move |from, to, body| {
             from == fallback && !owners.contains(&to) && matches!(body, Body::Replicate(_))
         });

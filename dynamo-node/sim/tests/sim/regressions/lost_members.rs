@@ -255,7 +255,8 @@ fn a_lost_majority_that_has_decided_more_versions_stops_serving() {
 /// The other members have advanced the partition's purge epoch, so owners without it would look restored from a copy.
 fn values_after_total_loss(lose: impl Fn(&mut Cluster, &[usize], usize)) -> Vec<String> {
     let t = &mut Cluster::with_setup(Setup { spares: 3, ..Setup::of(7) }.with_purging());
-    let (owners, survivor) = (t.owners(KEY), *t.others(KEY).first().expect("a fourth member"));
+    let owners = t.owners(KEY);
+    let survivor = *t.others(KEY).first().expect("a fourth member");
     let context = t.node(survivor).put(KEY, "old").context;
     t.node(survivor)
         .write(KEY, None, RequestOptions { context, ..RequestOptions::default() })

@@ -184,8 +184,10 @@ fn a_former_owner_with_stale_metadata_stores_a_hint() {
     let t = &mut Cluster::with_setup(with_spare());
     t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
     join(t);
-    let (state, world) = (t.world.current_state(), &t.world);
-    let (first, moves) = (t.first_voter(), &state.transition.as_ref().unwrap().moves);
+    let state = t.world.current_state();
+    let world = &t.world;
+    let first = t.first_voter();
+    let moves = &state.transition.as_ref().unwrap().moves;
     let former = first % 3 + 1;
     let is_given_up = |key: &String| {
         let moving = moves.get(&state.partitions.of(t.row(key).token()));

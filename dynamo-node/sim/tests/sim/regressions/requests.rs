@@ -74,7 +74,8 @@ fn an_update_does_not_cancel_the_second_round_of_a_write_that_it_did_not_read() 
         to == stale && (is_replication(body) || matches!(body, Body::ReadReply { .. }))
     });
     let mut delete = Update::new(LWW, t.row(KEY).key().clone(), vec![Operation::Delete]);
-    (delete.convergent, delete.allows_resets) = (Some(Convergent::default()), true);
+    delete.convergent = Some(Convergent::default());
+    delete.allows_resets = true;
     let delete = t.node(stale).begin(None, Stamping::default(), Verb::Update(delete));
     t.advance(10);
     set(t, current, "old", 1, Stamping::At(now_us + 500_000));
@@ -140,7 +141,8 @@ fn a_drained_owner_coordinates_when_the_others_are_full() {
 fn a_late_response_does_not_make_a_draining_owner_the_coordinator_again() {
     let mut t = Cluster::of(4);
     t.bucket = LWW;
-    let ([first, ..], gateway) = (owners(&t), t.others(KEY)[0]);
+    let [first, ..] = owners(&t);
+    let gateway = t.others(KEY)[0];
     let is_response = |body: &Body| matches!(body, Body::Forwarded { .. });
     t.hold(move |from, _, body| from == first && is_response(body));
     t.node(gateway).begin_write(KEY, Some("milk"), RequestOptions::default());
@@ -207,7 +209,8 @@ fn a_request_goes_on_as_soon_as_its_coordinator_has_reconnected() {
     for (number, request) in requests.into_iter().enumerate() {
         let meets_objective = |t: &mut Cluster| {
             t.bucket = LWW;
-            let ([first, ..], began_ms) = (owners(t), t.now_ms());
+            let [first, ..] = owners(t);
+            let began_ms = t.now_ms();
             t.node(first).reset_connections();
             request(&mut t.node(first));
             t.now_ms() - began_ms < 300

@@ -55,7 +55,8 @@ fn a_split_cart_keeps_what_was_added_and_loses_what_was_removed() {
 #[test]
 fn a_member_that_a_fallback_adds_again_survives_its_concurrent_removal() {
     let (mut t, owners) = cluster(5, None);
-    let ([a, ..], fallback) = (owners, *t.others(KEY).first().unwrap());
+    let [a, ..] = owners;
+    let fallback = *t.others(KEY).first().unwrap();
     t.node(a).converge(KEY, 3, [AddMembers(vec!["milk".into(), "eggs".into()])]);
     split(&mut t, &owners);
     t.node(fallback).converge(KEY, 2, [AddMembers(vec!["eggs".into()])]);

@@ -24,7 +24,8 @@ fn fixture() -> impl Strategy<Value = Fixture> {
 }
 
 fn change() -> impl Strategy<Value = Change> {
-    let (member, newcomer) = (1..6_u64, 11..14_u64);
+    let member = 1..6_u64;
+    let newcomer = 11..14_u64;
     prop_oneof![
         (newcomer.clone(), 1..5_u32).prop_map(|(node, weight)| Change::Join {
             node: node_name(node),
@@ -81,7 +82,8 @@ proptest! {
     ) {
         let staged = valid_changes(&fixture, changes);
         let other = with_other_observations(&fixture, &seed);
-        let (mine, theirs) = (fixture.target(&staged), other.target(&staged));
+        let mine = fixture.target(&staged);
+        let theirs = other.target(&staged);
         prop_assert_eq!(mine.plan.id, theirs.plan.id);
         prop_assert_eq!(mine.ring, theirs.ring);
         prop_assert_eq!(mine.plan.moves, theirs.plan.moves);
@@ -98,7 +100,8 @@ proptest! {
         let mut turned = staged.clone();
         turned.rotate_left(turn % staged.len().max(1));
         turned.reverse();
-        let (one, other) = (fixture.target(&staged), fixture.target(&turned));
+        let one = fixture.target(&staged);
+        let other = fixture.target(&turned);
         prop_assert_eq!(one.plan.id, other.plan.id);
         prop_assert_eq!(one.ring, other.ring);
         prop_assert_eq!(one.members, other.members);

@@ -175,7 +175,8 @@ fn the_plan_id_covers_cluster_version_and_changes() {
 #[test]
 fn changes_without_moves_still_affect_the_plan_id() {
     let fixture = Fixture::of(3, 16, (3, 2, 2));
-    let (heavier, heaviest) = (fixture.plan(&[set_weight(1, 2)]), fixture.plan(&[set_weight(1, 3)]));
+    let heavier = fixture.plan(&[set_weight(1, 2)]);
+    let heaviest = fixture.plan(&[set_weight(1, 3)]);
     assert_eq!(heavier.replicas_moved, 0, "of three nodes each holds everything");
     assert_ne!(heavier.id, heaviest.id);
 }

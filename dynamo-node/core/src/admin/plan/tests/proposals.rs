@@ -47,7 +47,8 @@ fn suggestions_are_sorted_by_objective() {
 fn a_partial_step_moves_less() {
     let fixture = Fixture::of(6, 64, (3, 2, 2));
     let found = proposals(&fixture, &[set_weight(1, 3)], Objective::Moves, None);
-    let (whole, part) = (find(&found, "as staged"), find(&found, "part of the way"));
+    let whole = find(&found, "as staged");
+    let part = find(&found, "part of the way");
     assert!(part.plan.replicas_moved < whole.plan.replicas_moved);
     assert_eq!(part.plan.changes, [set_weight(1, 2)], "half way from 1 to 3");
 }

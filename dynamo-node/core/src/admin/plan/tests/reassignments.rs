@@ -60,13 +60,14 @@ fn joins_and_decommissions_keep_the_load_balanced() {
     for stride in [1, 2, 3, 4, 6, 7, 8] {
         let by_count = Fixture::of(5, 256, (3, 2, 2)).with_waiting(6, "z6");
         let mut load = vec![PartitionLoad { requests: 10, responses: 30, bytes: 1 << 20 }; 256];
-        load.iter_mut()
-            .step_by(stride)
-            .take(30)
-            .for_each(|hot| (hot.requests, hot.responses) = (1_000, 3_000));
+        load.iter_mut().step_by(stride).take(30).for_each(|hot| {
+            hot.requests = 1_000;
+            hot.responses = 3_000;
+        });
         let by_load = Fixture { load: load.clone(), ..by_count.clone() };
         for changes in [[join(6)], [leave(2)]] {
-            let (plain, balanced) = (by_count.target(&changes), by_load.target(&changes));
+            let plain = by_count.target(&changes);
+            let balanced = by_load.target(&changes);
             worst_by_count = peak(&plain.ring, &load).max(worst_by_count);
             assert!(
                 peak(&balanced.ring, &load) <= 110,

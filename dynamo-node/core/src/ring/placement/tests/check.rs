@@ -108,7 +108,9 @@ pub(super) fn count(number: usize) -> f64 {
 /// capped at one replica per partition. A zone outside its bounds has its own level.
 pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap<NodeId, f64> {
     let most = f64::from(zone_max(members, n));
-    let (cap, n, zone_count) = (count(partitions), f64::from(n), count(zones(members).len()));
+    let cap = count(partitions);
+    let n = f64::from(n);
+    let zone_count = count(zones(members).len());
     let share = |member: &Candidate, level: f64| (f64::from(member.weight) * level).min(cap);
     let of_zone =
         |zone: &Name| -> Vec<&Candidate> { members.iter().filter(|member| member.zone == *zone).collect() };
@@ -138,7 +140,8 @@ pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap
 
 /// Finds where an increasing function reaches `value`, between 0 and twice `bound`.
 fn bisect(held: impl Fn(f64) -> f64, value: f64, bound: f64) -> f64 {
-    let (mut low, mut high) = (0.0, 2.0 * bound);
+    let mut low = 0.0;
+    let mut high = 2.0 * bound;
     for _ in 0..100 {
         let middle = f64::midpoint(low, high);
         if held(middle) < value { low = middle } else { high = middle }

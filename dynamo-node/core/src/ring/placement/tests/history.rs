@@ -91,7 +91,8 @@ impl History {
             let after = rearrange(&before, &members, self.n).unwrap();
             let ring = after.ring.clone();
             changes.push(Change { before, members_before, members: members.clone(), after });
-            (before, members_before) = (ring, members);
+            before = ring;
+            members_before = members;
         }
         changes
     }

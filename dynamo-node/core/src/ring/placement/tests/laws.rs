@@ -78,7 +78,9 @@ proptest! {
         check_constraints(&history.initial_ring(), &history.initial_members, n)?;
         check_primaries(&history.initial_ring(), n)?;
         for change in history.changes() {
-            let (before, after, members) = (&change.before, &change.after, &change.members);
+            let before = &change.before;
+            let after = &change.after;
+            let members = &change.members;
             check_constraints(&after.ring, members, n)?;
             is_balanced(after, members, n)?;
             check_primaries(&after.ring, n)?;
@@ -118,7 +120,9 @@ proptest! {
     #[test]
     fn only_mandatory_moves_exceed_the_limit(history in histories(4, 3..=6), percent in 0..100_u32) {
         for change in history.changes() {
-            let (before, members, n) = (&change.before, &change.members, history.n);
+            let before = &change.before;
+            let members = &change.members;
+            let n = history.n;
             let limit = change.after.replicas_moved * percent / 100;
             let limited = rearrange_at_most(before, members, n, limit).unwrap();
             check_constraints(&limited.ring, members, n)?;

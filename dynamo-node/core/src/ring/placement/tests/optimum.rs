@@ -78,7 +78,8 @@ pub(super) fn fewest_moves(
     let (n, most) = (i64::from(n), i64::from(zone_max(members, n)));
     let zone_count = i64::try_from(zones.len()).unwrap();
     let mut network = Network::default();
-    let (source, sink) = (network.node(), network.node());
+    let source = network.node();
+    let sink = network.node();
     let nodes: Vec<usize> = members.iter().map(|_| network.node()).collect();
     for (member, &node) in members.iter().zip(&nodes) {
         network.edge(node, sink, i64::from(quotas[&member.node]), 0);
