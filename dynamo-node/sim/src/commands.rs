@@ -78,8 +78,11 @@ impl KeyHistory {
                 changes_ttl_only: true,
             })
         });
-        let renewals = clocks::renewals_of_unseen_puts(&self.changes).filter(|_| has_sites);
-        self.changes.values().copied().chain(unknown).chain(renewals).collect()
+        let mut changes: Vec<_> = self.changes.values().copied().chain(unknown).collect();
+        if has_sites {
+            changes.extend(clocks::renewals_of_unseen_puts(&self.changes));
+        }
+        changes
     }
 
     fn note_update(&mut self, operation: &Operation, result: &Result<Answer, Failure>, ended_us: u64) {
@@ -196,7 +199,9 @@ impl Commands {
         let operation =
             Operation { number, key, began_us: world.now_us, machine: any_member(world), command };
         let write = operation.command.as_ref().and_then(as_update);
-        if let Some(write) = write.filter(|_| is_ordered(world, operation.machine)) {
+        if let Some(write) = write
+            && is_ordered(world, operation.machine)
+        {
             self.update(world, operation, write);
         } else if operation.command.as_ref().is_none_or(Command::reads_first) {
             self.read(world, operation);

@@ -274,8 +274,10 @@ impl Disk {
     /// The row and record that a lane's next operation may purge.
     pub fn before_purge(&self, lane: usize) -> Option<(Row, Arc<Record>)> {
         let op = self.next_op(lane)?;
-        let purges = matches!(op.kind, OpKind::Purge { .. });
-        let record = self.live.objects.get(&op.row).filter(|_| purges)?;
+        if !matches!(op.kind, OpKind::Purge { .. }) {
+            return None;
+        }
+        let record = self.live.objects.get(&op.row)?;
         Some((op.row.clone(), Arc::clone(record)))
     }
 

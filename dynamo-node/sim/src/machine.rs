@@ -119,7 +119,8 @@ impl Machine {
 
     /// Advances the boot number, and loads the persistent state for a start.
     pub fn durable(&mut self, mutant: Option<Mutant>) -> Durable {
-        let persisted = self.disk.persisted.as_ref().filter(|_| mutant != Some(Mutant::StartsUncounted));
+        let persisted =
+            if mutant == Some(Mutant::StartsUncounted) { None } else { self.disk.persisted.as_ref() };
         self.boot = next_boot(self.boot, persisted);
         Durable {
             boot: self.boot,

@@ -74,7 +74,10 @@ impl Scanner {
 
     /// Handles a reply, if it is to this client's call.
     pub(crate) fn on_reply(&mut self, world: &mut World, history: &mut History, call: CallId, reply: &Reply) {
-        let Some(progress) = self.current.as_mut().filter(|_| self.call == Some(call)) else { return };
+        if self.call != Some(call) {
+            return;
+        }
+        let Some(progress) = self.current.as_mut() else { return };
         let page = match reply {
             Reply::Client(Response { result: Ok(Answer::Scanned(page)), .. }) => page,
             Reply::Client(Response { result: Ok(Answer::Records(page)), .. }) => &keys_of(world, page),
@@ -88,7 +91,9 @@ impl Scanner {
         if let Some(next) = progress.scan.following(page) {
             progress.scan = next;
             // A Redis cursor carries no key.
-            progress.scan.seek.take_if(|_| world.rng.chance(500));
+            if progress.scan.seek.is_some() && world.rng.chance(500) {
+                progress.scan.seek = None;
+            }
             return self.wake_in(world, 1);
         }
         if let Some(listing) = history.listings.get_mut(progress.number) {

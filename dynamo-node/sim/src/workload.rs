@@ -380,9 +380,11 @@ impl Workload {
                 world.coverage.add("quorum read while N changed", (is_resizing && r > 1).into());
                 self.history.end_read(world.now_us, world.stable_since_us, read, r, siblings);
                 let is_final = matches!(operation.job.action, ClientAction::Read { is_final: true });
-                let clears = self.profile.clear(world, test_key, &saved).filter(|_| !is_final);
+                let clears = self.profile.clear(world, test_key, &saved);
                 self.save_context(client, test_key, saved);
-                if let Some(job) = clears {
+                if let Some(job) = clears
+                    && !is_final
+                {
                     return self.begin(world, client, job);
                 }
             }
@@ -390,8 +392,8 @@ impl Workload {
                 world
                     .trace
                     .line(world.now_us, None, || format!("client {client} {write:?} done {written:?}"));
-                if let Some((puts, token)) =
-                    self.sent_once(client, operation).filter(|_| !operation.is_retried)
+                if let Some((puts, token)) = self.sent_once(client, operation)
+                    && !operation.is_retried
                 {
                     puts.add(token, operation.request.id);
                 }
@@ -404,8 +406,8 @@ impl Workload {
                 }
                 let owners = asked.owners(world, &written);
                 world.coverage.add("quorum write while N changed", (is_resizing && owners > 1).into());
-                if let Some(test_key) =
-                    self.history.test_keys.get(test_key).filter(|_| written.durability == Durability::Synced)
+                if let Some(test_key) = self.history.test_keys.get(test_key)
+                    && written.durability == Durability::Synced
                 {
                     let row = Row::new(test_key.bucket, test_key.key.clone());
                     let dots = world.observer.dots.get(&operation.request.id).cloned().unwrap_or_default();
@@ -414,7 +416,9 @@ impl Workload {
                     world.acknowledged(operation.at, row, dots, owners, began_us);
                 }
                 self.history.end_write(world.now_us, write, asked.outcome(world, &written));
-                if let Some(context) = written.context.filter(|_| self.profile.chains) {
+                if let Some(context) = written.context
+                    && self.profile.chains
+                {
                     self.save_context(client, test_key, SavedContext { context, seen: vec![write] });
                 }
             }

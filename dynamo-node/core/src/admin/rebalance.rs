@@ -55,12 +55,15 @@ impl Rebalance {
         let version = view.version_of(from);
         // A late report may belong to an earlier admission. Recording its storage id would invalidate the
         // node's votes.
-        let recorded = view.state().storage_ids.get(&from).filter(|_| version < view.state().version);
+        let is_late = version < view.state().version;
         let is_newest = self
             .reports
             .get(&from)
             .is_some_and(|(known, last)| *known <= version && last.storage_id.is_some());
-        if let Some(&recorded) = recorded.filter(|_| !is_newest && !flaw!(cx.config, trusts_late_reports))
+        if is_late
+            && !is_newest
+            && !flaw!(cx.config, trusts_late_reports)
+            && let Some(&recorded) = view.state().storage_ids.get(&from)
             && progress.storage_id.take().is_some_and(|reported| reported != recorded)
             && !flaw!(cx.config, hands_over_without_id)
         {
@@ -123,8 +126,9 @@ impl Rebalance {
     fn silent_joiners(&self, cx: &Context<'_>, view: View<'_>) -> impl Iterator<Item = NodeId> {
         let state = view.state();
         let transition = state.transition.as_ref().filter(|transition| !transition.is_cancelled);
-        let transition = transition.filter(|_| !flaw!(cx.config, ignores_idle_joiners)).into_iter();
-        transition.flat_map(|transition| transition.target.keys().copied()).filter(move |node| {
+        let transition = if flaw!(cx.config, ignores_idle_joiners) { None } else { transition };
+        let targets = transition.into_iter().flat_map(|transition| transition.target.keys().copied());
+        targets.filter(move |node| {
             is_idle_joiner(state, *node)
                 && (view.members.is_not_down(*node) || !state.storage_ids.contains_key(node))
                 && self.reports.get(node).is_none_or(|(_, progress)| progress.storage_id.is_none())
@@ -168,7 +172,9 @@ impl Rebalance {
             return None;
         }
         for (&node, (_, progress)) in &self.reports {
-            if let Some(storage_id) = progress.storage_id.filter(|_| next.members.contains_key(&node)) {
+            if let Some(storage_id) = progress.storage_id
+                && next.members.contains_key(&node)
+            {
                 next.set_storage_id(node, storage_id);
             }
         }

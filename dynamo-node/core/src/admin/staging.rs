@@ -125,7 +125,9 @@ pub(super) fn commit(
     let staged: Vec<Change> = state.staged.iter().map(|staged| staged.change.clone()).collect();
     let changes = commit.without_majority.clone().unwrap_or(staged);
     let base = Base::of(state, &changes);
-    if let Some(transition) = state.transition.as_ref().filter(|_| base.stopped.is_none()) {
+    if let Some(transition) = state.transition.as_ref()
+        && base.stopped.is_none()
+    {
         let reason = format!(
             "operation {} is in progress, and only one can run at a time; nothing was committed: wait \
              for it or cancel it",
@@ -213,8 +215,8 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
             view.members.is_not_down(node) || state.is_lost(node) || is_declared(&member.name)
         })
     };
-    match Recovery::of(view, cx.now).filter(|_| !plan.as_ref().is_ok_and(is_complete)) {
-        Some(recovery) => {
+    match Recovery::of(view, cx.now) {
+        Some(recovery) if !plan.as_ref().is_ok_and(is_complete) => {
             let mut plan = match preview(recovery.changes) {
                 Err(_) if !state.staged.is_empty() => return plan,
                 recovery => recovery?,
@@ -223,7 +225,7 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
             plan.warnings.insert(0, warning.to_owned());
             Ok(plan)
         }
-        None => plan,
+        _ => plan,
     }
 }
 

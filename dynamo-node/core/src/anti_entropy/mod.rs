@@ -337,12 +337,11 @@ impl AntiEntropy {
             (step @ ExchangeStep::Merge { .. }, StoreFailure::Corrupt(_)) => {
                 if let ExchangeStep::Merge { exchange, row } = &step {
                     cx.corrupt_rows.push(row.clone());
-                    let exchange =
-                        self.exchanges.get_mut(exchange).filter(|_| !flaw!(cx.config, skips_unreadable_rows));
                     let partition = view.partition_of(row);
                     let is_rebuilding = view.members.replicas.state(partition).lacks_votes();
-                    if let Some(exchange) =
-                        exchange.filter(|exchange| is_rebuilding || exchange.purpose.is_transfer())
+                    if let Some(exchange) = self.exchanges.get_mut(exchange)
+                        && (is_rebuilding || exchange.purpose.is_transfer())
+                        && !flaw!(cx.config, skips_unreadable_rows)
                     {
                         exchange.miss_record(partition);
                     }

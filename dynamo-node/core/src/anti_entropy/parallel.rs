@@ -35,13 +35,16 @@ impl AntiEntropy {
         self.exchanges.values().for_each(|exchange| *running.entry(exchange.peer).or_default() += 1);
         while !parents.is_empty() {
             parents.retain(|id| {
-                let has_slot = self.exchanges.len() < EXCHANGES_MAX;
-                let Some(parent) = self.exchanges.get_mut(id).filter(|_| has_slot) else { return false };
+                if self.exchanges.len() >= EXCHANGES_MAX {
+                    return false;
+                }
+                let Some(parent) = self.exchanges.get_mut(id) else { return false };
                 let slots = (view.members.round_trip_ms(parent.peer) / STEP_MS).min(EXCHANGES_PER_PEER_MAX);
                 let running = running.entry(parent.peer).or_default();
-                let Some(plan) = (*running < slots).then(|| parent.split_off(&busy)).flatten() else {
+                if *running >= slots {
                     return false;
-                };
+                }
+                let Some(plan) = parent.split_off(&busy) else { return false };
                 *running += 1;
                 busy.extend(&plan.partitions);
                 self.open(cx, view, plan);

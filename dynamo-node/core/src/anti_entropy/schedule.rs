@@ -148,7 +148,9 @@ impl Schedule {
         progress: ExchangeProgress,
     ) {
         let round = self.by_peer.get_mut(&peer).and_then(|schedule| schedule.round.as_mut());
-        if let Some(round) = round.filter(|_| purpose == Purpose::Scheduled) {
+        if let Some(round) = round
+            && purpose == Purpose::Scheduled
+        {
             let differed = compared.iter().filter(|compared| compared.verdict == Verdict::Differed);
             round.differed += u32::try_from(differed.count()).unwrap_or(u32::MAX);
             round.records += progress.records;
@@ -157,7 +159,9 @@ impl Schedule {
 
     /// Ends the round if this was its last exchange.
     pub(super) fn ended(&mut self, now: Instant, peer: NodeId, purpose: Purpose) {
-        if let Some(schedule) = self.by_peer.get_mut(&peer).filter(|_| purpose == Purpose::Scheduled) {
+        if purpose == Purpose::Scheduled
+            && let Some(schedule) = self.by_peer.get_mut(&peer)
+        {
             schedule.end_if_done(now);
         }
     }

@@ -33,7 +33,10 @@ pub(crate) fn deduct_transit(
     request: &mut Request,
 ) {
     let sent = sent_us.and_then(|sent_us| view.members.send_times.earliest(from, sent_us));
-    if let Some(sent) = sent.filter(|_| is_write(&request.verb) && !flaw!(cx.config, restarts_timeouts)) {
+    if let Some(sent) = sent
+        && is_write(&request.verb)
+        && !flaw!(cx.config, restarts_timeouts)
+    {
         let sent = sent.min(cx.now.monotonic);
         request.timeout_ms = left_ms(cx, view, sent, sent.plus_ms(request.timeout_ms.into()));
     }

@@ -140,7 +140,9 @@ impl Coordinator {
     }
 
     pub(super) fn keep_new(&mut self, cx: &mut Context<'_>, view: View<'_>, entry: Entry, step: Step) {
-        if let Some((kind, _)) = entry.operation.unanswered().filter(|_| entry.is_limited) {
+        if entry.is_limited
+            && let Some((kind, _)) = entry.operation.unanswered()
+        {
             self.overload.began(kind);
         }
         self.keep(cx, view, entry, step);

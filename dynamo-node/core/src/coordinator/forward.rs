@@ -225,7 +225,7 @@ impl Forward {
                 self.wait()
             }
             Err(failure) => {
-                cx.final_for = self.caller.filter(|_| response.is_final);
+                cx.final_for = if response.is_final { self.caller } else { None };
                 self.record_failure(failure);
                 self.give_up(cx, view)
             }
@@ -241,7 +241,10 @@ impl Forward {
 
     /// A coordinator that was left may still run the put, and would then keep the key's turn for a second round.
     fn release_turns(&self, cx: &mut Context<'_>, responder: NodeId) {
-        let Some(put) = put_of(&self.request.verb).filter(|_| self.queued_since.is_some()) else { return };
+        if self.queued_since.is_none() {
+            return;
+        }
+        let Some(put) = put_of(&self.request.verb) else { return };
         for &node in self.asked.iter().filter(|&&node| node != responder) {
             let row = Row::new(put.bucket, put.key.clone());
             cx.send(node, Body::Turn(Turn::Completed { row, put: self.request.id }));

@@ -23,7 +23,9 @@ impl NeverRetried {
         if self.0.is_empty() {
             self.0 = vec![0; SLOTS];
         }
-        if let Some(slot) = self.0.get_mut(slot_of(request)).filter(|_| request.0 < SENT_ONCE) {
+        if request.0 < SENT_ONCE
+            && let Some(slot) = self.0.get_mut(slot_of(request))
+        {
             *slot = request.0;
         }
     }

@@ -88,7 +88,8 @@ impl FirstRound {
         }
         // Typed entries that survive beside it are stamped higher.
         let is_outranked_here = !record.knows(id) || record.active_typed().is_some();
-        let rival = self.outranked_by.max(record.lww_stamp().filter(|_| is_outranked_here))?;
+        let local_rival = if is_outranked_here { record.lww_stamp() } else { None };
+        let rival = self.outranked_by.max(local_rival)?;
         let Some(mut write) = self.write else { return Some(SecondRound::BySender(rival)) };
         write.stamp = Some(rival.next_write(id));
         (is_traced || cx.cluster_time.0.abs_diff(sent_ms) < NOT_YET_RETRIED_MS)

@@ -406,7 +406,7 @@ impl Handoff {
         if is_gone {
             self.unreadable.remove(row);
         }
-        if let Some(discard) = self.discard.as_mut().filter(|_| is_gone) {
+        if is_gone && let Some(discard) = &mut self.discard {
             discard.forgot();
         }
     }

@@ -21,9 +21,11 @@ impl Node {
         for demand in self.repairs.tick(&mut cx, view, is_free) {
             self.anti_entropy.demand(&mut cx, view, demand);
         }
-        let ahead =
-            view.members.remote.iter().filter(|_| view.members.site_backlog.is_reported(now.monotonic));
-        self.anti_entropy.defer(self.hints.first_handoffs().chain(ahead.copied()));
+        if view.members.site_backlog.is_reported(now.monotonic) {
+            self.anti_entropy.defer(self.hints.first_handoffs().chain(view.members.remote.iter().copied()));
+        } else {
+            self.anti_entropy.defer(self.hints.first_handoffs());
+        }
         self.anti_entropy.tick(&mut cx, view);
     }
 

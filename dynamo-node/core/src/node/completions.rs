@@ -96,7 +96,7 @@ impl Node {
             self.route_failure(now, pending, &failure, effects);
         }
         self.counters.damaged_records += u64::from(was_awaited && is_corrupt);
-        if let Some((partition, peer_epoch)) = behind.filter(|_| was_awaited) {
+        if was_awaited && let Some((partition, peer_epoch)) = behind {
             self.on_stale_epoch(now, partition, peer_epoch, effects);
         }
     }

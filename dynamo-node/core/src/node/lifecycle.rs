@@ -131,7 +131,7 @@ impl Node {
             self.members.rivals.metadata_changed(&before.state, state);
             let transfers = &self.transfers;
             let storage_id = self.durable_state.submitted().and_then(|persisted| persisted.storage_id);
-            let storage_id = storage_id.filter(|_| !flaw!(self.config, trusts_first_version));
+            let storage_id = if flaw!(self.config, trusts_first_version) { None } else { storage_id };
             self.members.replicas.metadata_changed([&before.state, state], storage_id, |partition| {
                 transfers.is_whole(partition)
             });

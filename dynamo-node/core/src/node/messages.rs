@@ -200,7 +200,8 @@ impl Node {
     /// Routes the messages that only members exchange. They are dropped if either side is not a member.
     pub(super) fn route_member_message(&mut self, now: Now, from: NodeId, body: Body, effects: &mut Effects) {
         let is_member = |view: &View<'_>| view.state().members.contains_key(&from);
-        if let Some(own) = self.metadata.as_ref().filter(|_| view!(self).as_ref().is_some_and(is_member))
+        if let Some(own) = self.metadata.as_ref()
+            && view!(self).as_ref().is_some_and(is_member)
             && let Some(epochs) = self.members.unknown_epochs.on_message(&own.state, self.me.node, &body)
         {
             return self.follow_purge_epochs(now, epochs, effects);

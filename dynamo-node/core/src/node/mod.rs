@@ -158,9 +158,12 @@ macro_rules! cx {
 }
 macro_rules! view {
     ($node:expr) => {
-        $node.metadata.as_ref().zip($node.base).filter(|_| !$node.has_left).map(|(metadata, base)| {
-            $crate::view::View { metadata, base, members: &$node.members, actors: &$node.actors }
-        })
+        match (&$node.metadata, $node.base) {
+            (Some(metadata), Some(base)) if !$node.has_left => {
+                Some($crate::view::View { metadata, base, members: &$node.members, actors: &$node.actors })
+            }
+            _ => None,
+        }
     };
 }
 macro_rules! known {
@@ -375,7 +378,7 @@ impl Node {
     /// The earliest deadline of any module, with that module's name.
     fn earliest_deadline(&self) -> Option<(Instant, &'static str)> {
         let retry_after_ms = self.config.retry_after_ms;
-        let gossip = self.gossip.deadline(self.config.gossip_interval_ms).filter(|_| !self.has_left);
+        let gossip = if self.has_left { None } else { self.gossip.deadline(self.config.gossip_interval_ms) };
         let always = [
             (gossip, "gossip"),
             (self.shards.iter().filter_map(Shard::deadline).min(), "coordinator"),
@@ -390,7 +393,10 @@ impl Node {
                 (self.members.unknown_epochs.deadline(retry_after_ms), "unknown_epochs"),
                 (self.anti_entropy.deadline(), "anti_entropy"),
                 (self.proposals.deadline(), "proposals"),
-                (self.rebalance.deadline(view.state()).filter(|_| self.proposals.is_idle()), "rebalance"),
+                (
+                    if self.proposals.is_idle() { self.rebalance.deadline(view.state()) } else { None },
+                    "rebalance",
+                ),
                 (self.transfers.deadline(), "transfer"),
                 (self.purger.deadline(retry_after_ms), "purge"),
                 (self.repairs.deadline(), "repair"),
@@ -521,7 +527,8 @@ impl Node {
 
     /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.
     fn detect_failures(&mut self, now: Now, effects: &mut Effects) {
-        let (Some(metadata), disk_ms) = (&self.metadata, self.disk_delay_ms(now)) else { return };
+        let disk_ms = self.disk_delay_ms(now);
+        let Some(metadata) = &self.metadata else { return };
         let awaited = self.shards.iter().flat_map(|shard| shard.coordinator.awaited());
         let failures = self.members.tick(&mut cx!(self, now, effects), &metadata.state, disk_ms, awaited);
         for node in failures.down {

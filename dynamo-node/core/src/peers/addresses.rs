@@ -70,8 +70,10 @@ impl Addresses {
     /// The addresses of two machines that are running as this member, if any.
     pub(crate) fn machines_of(&self, node: NodeId, now: Instant) -> Option<[SocketAddr; 2]> {
         let history = self.histories.get(&node).filter(|history| history.flips >= CLONE_FLIPS)?;
-        let mut machines =
-            [history.current, history.previous.filter(|_| now.since_ms(history.since) < HISTORY_EXPIRY_MS)?];
+        if now.since_ms(history.since) >= HISTORY_EXPIRY_MS {
+            return None;
+        }
+        let mut machines = [history.current, history.previous?];
         machines.sort();
         Some(machines)
     }

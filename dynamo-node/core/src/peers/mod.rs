@@ -213,7 +213,10 @@ impl Members {
 
     /// The longest that a message to a responsive node waits before it is sent.
     pub(crate) fn queueing_ms(&self, node: NodeId) -> u64 {
-        self.backlogs.of(node).filter(|_| self.is_responsive(node)).map_or(0, Backlog::longest_ms)
+        match self.backlogs.of(node) {
+            Some(backlog) if self.is_responsive(node) => Backlog::longest_ms(backlog),
+            _ => 0,
+        }
     }
 
     /// Whether a node should be avoided because it is about to stop. Its responses still count.

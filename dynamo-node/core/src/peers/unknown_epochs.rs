@@ -112,7 +112,10 @@ impl UnknownEpochs {
 
     /// When the requests are next resent.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
-        self.asked_at.filter(|_| !self.partitions.is_empty()).map(|asked_at| asked_at.plus_ms(retry_after_ms))
+        if self.partitions.is_empty() {
+            return None;
+        }
+        self.asked_at.map(|asked_at| asked_at.plus_ms(retry_after_ms))
     }
 
     /// Handles a response, and returns the purge epochs to adopt. `None` if the message does not answer one of this

@@ -71,7 +71,7 @@ impl DeadRecords {
             self.oldest.get_or_insert(seen);
             now >= seen.plus_ms(grace_ms) || purgeable.what != Purged::Record
         });
-        self.after = next.filter(|_| self.current.len() < tracked_max);
+        self.after = if self.current.len() < tracked_max { next } else { None };
         if self.after.is_none() {
             self.end_pass(now);
         }

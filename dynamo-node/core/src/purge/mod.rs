@@ -91,7 +91,7 @@ impl Purger {
     /// When this module needs its next tick.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         let leads = self.leads.values().map(|lead| lead.sent_at().plus_ms(retry_after_ms));
-        let next_round = self.next_round.filter(|_| self.is_between_rounds());
+        let next_round = if self.is_between_rounds() { self.next_round } else { None };
         leads.chain(next_round).chain(self.should_read(LEADS_MIN).then_some(Instant::default())).min()
     }
 
@@ -117,13 +117,18 @@ impl Purger {
         let waiting: u64 = self.dead.values().map(DeadRecords::count).sum();
         let oldest = self.dead.values().filter_map(DeadRecords::oldest).min();
         let backoff = self.backoff.obstacles().map(|(node, reason)| (*node, reason));
-        let held_up: BTreeMap<Option<NodeId>, &String> =
+        let mut held_up: BTreeMap<Option<NodeId>, &String> =
             backoff.chain(self.held_up.iter().map(|(&node, (_, reason))| (node, reason))).collect();
-        let held_up = held_up.into_iter().filter(|_| waiting > 0);
+        if waiting == 0 {
+            held_up.clear();
+        }
         Reaping {
             waiting,
             waiting_ms: oldest.map_or(0, |oldest| now.since_ms(oldest)),
-            held_up: held_up.map(|(node, reason)| HeldUp { node, reason: reason.clone() }).collect(),
+            held_up: held_up
+                .into_iter()
+                .map(|(node, reason)| HeldUp { node, reason: reason.clone() })
+                .collect(),
         }
     }
 

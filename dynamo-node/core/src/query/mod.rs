@@ -56,10 +56,12 @@ pub(crate) fn handle(
         _ if query == Query::Whoami => Ok(Report::Whoami(node::whoami(cx, view))),
         None if sources.has_left => Err(Failure::Left { node: cx.name() }),
         None => Err(Failure::Waiting { node: cx.name() }),
-        Some(view) => match store_query(cx, view, &query).filter(|_| found.is_none()) {
-            Some(Ok(read)) => return cx.query(read, Pending::Query(call, Box::new(query))),
-            Some(Err(failure)) => Err(failure),
-            None => report(cx, view, sources, query, found),
+        Some(view) => match store_query(cx, view, &query) {
+            Some(Ok(read)) if found.is_none() => {
+                return cx.query(read, Pending::Query(call, Box::new(query)));
+            }
+            Some(Err(failure)) if found.is_none() => Err(failure),
+            _ => report(cx, view, sources, query, found),
         },
     };
     cx.reply(call, Reply::Query(result));

@@ -31,8 +31,8 @@ pub(super) fn status(
         link.purge_blocker = sources.purger.blocker(peer.node);
         link.outlier = members.responses.outlier(peer.node, now);
         link.hinted_ms = if link.hints > 0 { sources.hints.kept_ms(now, peer.node) } else { 0 };
-        link.remote_site =
-            view.state().site_of(peer.node).filter(|_| members.is_remote(peer.node)).map(ToString::to_string);
+        let remote_site = if members.is_remote(peer.node) { view.state().site_of(peer.node) } else { None };
+        link.remote_site = remote_site.map(ToString::to_string);
         report.peers.push(link);
     }
     report.drain = members.draining_since.map(|since| DrainStatus {

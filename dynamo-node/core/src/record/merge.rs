@@ -93,7 +93,7 @@ impl Record {
     fn keep_last_writer(&mut self) -> u64 {
         let candidates = self.siblings.iter().filter(|(_, sibling)| sibling.is_under_lww());
         let winner = candidates.map(|(&dot, sibling)| (sibling.stamp, dot)).max();
-        let winner = winner.filter(|_| winner > self.lww_floor).map(|(_, dot)| dot);
+        let winner = if winner > self.lww_floor { winner.map(|(_, dot)| dot) } else { None };
         let before = self.siblings.len();
         self.siblings.retain(|&dot, sibling| !sibling.is_under_lww() || Some(dot) == winner);
         (before - self.siblings.len()) as u64

@@ -135,7 +135,9 @@ impl Record {
         let lww = self.settle();
         let cut = self.entries_to_truncate(bounds);
         let truncated_entries = cut.len() as u64;
-        if let Some(written) = self.siblings.get_mut(&dot).filter(|_| truncated_entries > 0) {
+        if truncated_entries > 0
+            && let Some(written) = self.siblings.get_mut(&dot)
+        {
             written.circumstances.truncated = true;
             written.cut = cut;
         }

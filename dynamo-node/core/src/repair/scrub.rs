@@ -85,7 +85,9 @@ impl Scrub {
         }
         let is_in_scope = |partition: &PartitionId| scope.partition.is_none_or(|only| only == *partition);
         let mut remaining: Vec<PartitionId> = view.state().held_by(cx.me.node).filter(is_in_scope).collect();
-        if let Some(partition) = scope.partition.filter(|_| remaining.is_empty()) {
+        if let Some(partition) = scope.partition
+            && remaining.is_empty()
+        {
             let reason = format!("{} does not hold partition {partition}", cx.me.name);
             return Err(Failure::Refused { reason });
         }

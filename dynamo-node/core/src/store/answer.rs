@@ -139,7 +139,8 @@ fn held_unless(
 
 /// The row's leaf, if that covers all that the store holds for it. No write of the row runs beside this query.
 fn leaf_without_hints(store: &impl StoreView, row: &Row) -> Option<u64> {
-    short_leaf(store.leaf(leaf_of(row.token()))).filter(|_| store.hinted_owners().is_empty())
+    let leaf = short_leaf(store.leaf(leaf_of(row.token())))?;
+    store.hinted_owners().is_empty().then_some(leaf)
 }
 
 /// Whether the live record has seen every write of a quarantined one.
@@ -315,5 +316,8 @@ fn lacking(store: &impl StoreView, rows: &[(Row, RecordHash)]) -> Result<Vec<Row
 
 /// The row after which the next page starts, if this one is full.
 fn continuation<T>(rows: &[(Row, T)], limit: usize) -> Option<Row> {
-    rows.last().filter(|_| rows.len() >= limit).map(|(row, _)| row.clone())
+    if rows.len() < limit {
+        return None;
+    }
+    rows.last().map(|(row, _)| row.clone())
 }

@@ -310,7 +310,9 @@ fn merge(
         }
     };
     let mut changes = Vec::new();
-    put_object(store, row, before, &object, encoded.filter(|_| object == *record), &mut changes)?;
+    let is_reusable = encoded.is_some() && object == *record;
+    let encoded = if is_reusable { encoded } else { None };
+    put_object(store, row, before, &object, encoded, &mut changes)?;
     let outranked_by = outranking(&object, record);
     Ok((WriteResult { losses, outranked_by, ..WriteResult::holding(Some(object)) }, changes))
 }

@@ -23,8 +23,9 @@ pub(super) fn purge(
 ) -> Done {
     let object = store.object(row)?;
     let agreed = object.as_ref().filter(|object| store.fingerprint(row, object).0 == hash);
-    let Some(before) = agreed.filter(|_| store.epoch(partition).raised >= epoch) else {
-        return Ok((WriteResult::holding(object), Vec::new()));
+    let before = match agreed {
+        Some(before) if store.epoch(partition).raised >= epoch => before,
+        _ => return Ok((WriteResult::holding(object), Vec::new())),
     };
     let mut changes = Vec::new();
     let record = match what {

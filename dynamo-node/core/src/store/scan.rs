@@ -64,7 +64,10 @@ impl IndexedKeys {
         keys.retain(|(row, _)| row.token() <= until);
         keys.sort_by_key(|(row, _)| row.token());
         keys.truncate(limit);
-        let until = keys.last().filter(|_| keys.len() == limit).map_or(until, |(row, _)| row.token());
+        let until = match keys.last() {
+            Some((row, _)) if keys.len() == limit => row.token(),
+            _ => until,
+        };
         Self { keys, until }
     }
 }
@@ -119,7 +122,9 @@ impl ScanChunk {
         for (row, summary) in page.keys {
             self.until = row.token();
             key_bytes += row.key().as_bytes().len();
-            if let Some(summary) = summary.filter(|_| !with.includes(&row)) {
+            if let Some(summary) = summary
+                && !with.includes(&row)
+            {
                 self.rows += 1;
                 self.bytes += row.key().as_bytes().len() as u64;
                 self.summaries.push((row, summary));
@@ -137,9 +142,11 @@ impl ScanChunk {
     /// Adds objects of any bucket, and summarises them as the key index would.
     fn add_objects(&mut self, objects: Self, filter: &ScanFilter, with: &WithRecords) {
         for entry in objects.entries.into_iter().filter(|entry| filter.matches(&entry.row)) {
-            match entry.record.as_ref().filter(|_| !with.includes(&entry.row)) {
-                Some(record) => self.summaries.push((entry.row, record.summary(|| record.hash()))),
-                None => self.entries.push(entry),
+            match &entry.record {
+                Some(record) if !with.includes(&entry.row) => {
+                    self.summaries.push((entry.row, record.summary(|| record.hash())));
+                }
+                _ => self.entries.push(entry),
             }
         }
         self.rows += objects.rows;
@@ -205,7 +212,9 @@ pub(super) fn hints(
     for (owner, _) in store.hinted_owners() {
         let hints = store.hints_of(owner, Some(&Row::first_at(range.first)), limit)?;
         chunk.rows += hints.len();
-        if let Some((last, _)) = hints.last().filter(|_| hints.len() >= limit) {
+        if let Some((last, _)) = hints.last()
+            && hints.len() >= limit
+        {
             chunk.until = chunk.until.min(last.token());
         }
         for (row, body) in hints {

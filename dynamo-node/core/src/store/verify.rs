@@ -21,13 +21,16 @@ pub(super) fn verify_page(
     let is_last_page = !Stored::is_full_page(&stored, limit);
     let begun = after.map(|after| leaf_of(after.token()));
     // Leave the last, partial leaf to the next page, unless it is the only one.
-    let partial_leaf = stored.last().map(|stored| leaf_of(stored.row.token())).filter(|_| !is_last_page);
+    let partial_leaf =
+        if is_last_page { None } else { stored.last().map(|stored| leaf_of(stored.row.token())) };
     let is_long =
         partial_leaf.is_some_and(|leaf| stored.iter().all(|stored| leaf_of(stored.row.token()) == leaf));
-    if let Some(leaf) = partial_leaf.filter(|_| !is_long) {
+    if let Some(leaf) = partial_leaf
+        && !is_long
+    {
         stored.retain(|stored| leaf_of(stored.row.token()) != leaf);
     }
-    let next = stored.last().map(|stored| stored.row.clone()).filter(|_| !is_last_page);
+    let next = if is_last_page { None } else { stored.last().map(|stored| stored.row.clone()) };
     let first = begun.map_or(leaf_of(arc.first), |begun| begun + 1);
     let end = partial_leaf.unwrap_or(leaf_of(arc.last) + 1);
     let mut leaves = mismatched_leaves(store, first..end, &stored);

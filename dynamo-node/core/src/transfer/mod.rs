@@ -160,7 +160,10 @@ impl Transfers {
 
     /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.last_tick.filter(|_| self.is_active()).map(|last_tick| last_tick.plus_ms(TICK_MS))
+        if !self.is_active() {
+            return None;
+        }
+        self.last_tick.map(|last_tick| last_tick.plus_ms(TICK_MS))
     }
 
     /// Whether the transfer or verification that requested an exchange has ended.
@@ -186,7 +189,9 @@ impl Transfers {
     ) {
         cx.counters.transferred_records += progress.records;
         cx.counters.transferred_bytes += progress.bytes;
-        if let Some(fill) = self.fills.get_mut(&partition).filter(|_| purpose == Purpose::Fill) {
+        if purpose == Purpose::Fill
+            && let Some(fill) = self.fills.get_mut(&partition)
+        {
             fill.record_progress(peer, progress);
         }
     }

@@ -118,7 +118,10 @@ impl Client {
                 bucket,
                 key,
                 value: Some(value),
-                context: self.contexts.remove(&token).filter(|_| kind == Kind::PutWithContext),
+                context: match self.contexts.remove(&token) {
+                    Some(context) if kind == Kind::PutWithContext => Some(context),
+                    _ => None,
+                },
                 w: None,
                 strict: None,
                 durability: None,

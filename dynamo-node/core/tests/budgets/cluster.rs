@@ -155,7 +155,10 @@ impl Cluster {
                 self.handle(node, input, cause);
             }
             self.now_us = until;
-            for node in (1..=3).map(NodeId).filter(|_| until.is_multiple_of(1000)) {
+            if !until.is_multiple_of(1000) {
+                return;
+            }
+            for node in (1..=3).map(NodeId) {
                 if self.machines[&node].node.deadline().is_some_and(|deadline| deadline.0 <= until) {
                     self.handle(node, Input::Tick, Cause::Background);
                 }

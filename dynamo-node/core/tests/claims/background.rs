@@ -41,7 +41,8 @@ fn run_for(fixture: &mut Fixture, ms: u64, load: Load) {
     let mut request = Request::new(RequestId(0), 0, 4_000, Verb::Get(get));
     request.options.is_poll = load == Load::SlowPolls;
     for _ in 0..ms / 100 {
-        for number in (0..20).filter(|_| load != Load::None) {
+        let requests = if load == Load::None { 0 } else { 20 };
+        for number in 0..requests {
             fixture.enqueue(1 + number % 2, Input::Client(CallId(u64::MAX - number), request.clone()));
         }
         let latency_ms = if matches!(load, Load::Slow | Load::SlowPolls) { 50 } else { 0 };

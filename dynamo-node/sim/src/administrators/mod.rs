@@ -202,8 +202,8 @@ impl Administrators {
                 // The operator reads an override before confirming it.
                 let is_expected = plan.changes.iter().all(|change| gone(world).contains(change.node()))
                     && plan.blockers.iter().all(|blocker| blocker.code != "replicas");
-                if let Some(&AdminAction::PlanOverride { insist }) =
-                    administrator.queue.front().filter(|_| is_expected)
+                if let Some(&AdminAction::PlanOverride { insist }) = administrator.queue.front()
+                    && is_expected
                 {
                     administrator
                         .queue

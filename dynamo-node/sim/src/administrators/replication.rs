@@ -49,8 +49,9 @@ impl Administrators {
     pub(super) fn interrupt(&mut self, world: &mut World, number: usize, point: Point) {
         let Some(administrator) = self.all.get_mut(number) else { return };
         let state = world.current_state();
-        let Some(transition) = state.transition.as_ref().filter(|_| !state.limits.is_paused) else {
-            return self.done(world, number);
+        let transition = match &state.transition {
+            Some(transition) if !state.limits.is_paused => transition,
+            _ => return self.done(world, number),
         };
         let is_reached = match point {
             Point::Phase(phase) => transition.moves.values().any(|moving| moving.phase == phase),
@@ -62,7 +63,10 @@ impl Administrators {
         administrator.queue = [AdminAction::Cancel(transition.operation)].into();
         let victim = former_owner(state).and_then(|node| world.position_of(node));
         let mut wait_us = 0;
-        if let Some(victim) = victim.filter(|_| point == Point::FormerOwnerDown && self.has_faults) {
+        if let Some(victim) = victim
+            && point == Point::FormerOwnerDown
+            && self.has_faults
+        {
             wait_us = world.setup.config.down_after_ms * 1_000 + 300_000;
             world.had_faults = true;
             world.stop(victim, Stop::Killed);
@@ -97,7 +101,10 @@ pub(super) fn choose_next(world: &mut World) -> Option<VecDeque<AdminAction>> {
     if world.has_mixed_factors() && world.rng.chance(300) {
         return Some(commit.into());
     }
-    let stage = stage(world).filter(|_| world.rng.chance(700))?;
+    let stage = stage(world)?;
+    if !world.rng.chance(700) {
+        return None;
+    }
     Some(interrupted(world, stage, commit))
 }
 
@@ -111,8 +118,8 @@ pub(super) fn interrupted(
         [Point::Phase(Phase::Joint), Point::Phase(Phase::Handover), Point::Settled, Point::FormerOwnerDown];
     let point = points.get(world.rng.index(2 * points.len())).copied();
     // A few partitions at a time leave some in every phase.
-    let limit =
-        point.filter(|_| world.rng.chance(500)).map(|_| AdminAction::Limit(0, world.rng.pick(&[2, 4])));
+    let is_limited = point.is_some() && world.rng.chance(500);
+    let limit = is_limited.then(|| AdminAction::Limit(0, world.rng.pick(&[2, 4])));
     limit.into_iter().chain([stage]).chain(commit).chain(point.map(AdminAction::Interrupt)).collect()
 }
 

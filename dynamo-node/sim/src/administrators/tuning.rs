@@ -20,13 +20,18 @@ pub enum Tuning {
 
 pub(super) fn choose_next(world: &mut World) -> Option<AdminAction> {
     let state = world.current_state();
-    let local = state.bucket_config(LOCAL).filter(|_| state.protocol.supports(Feature::SiteFailover));
-    if let Some(bucket) = local.filter(|_| world.rng.chance(300)) {
+    if let Some(bucket) = state.bucket_config(LOCAL)
+        && state.protocol.supports(Feature::SiteFailover)
+        && world.rng.chance(300)
+    {
         let mut patch = Box::<BucketConfigPatch>::default();
         patch.local_conditions = Some(!bucket.local_conditions);
         return Some(AdminAction::Configure(bucket.name, patch));
     }
-    let tuning = world.setup.tuning.filter(|_| world.rng.chance(250))?;
+    let tuning = world.setup.tuning?;
+    if !world.rng.chance(250) {
+        return None;
+    }
     let n = world.current_state().quorum.n();
     let rng = &mut world.rng;
     if tuning == Tuning::Policy {

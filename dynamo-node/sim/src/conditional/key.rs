@@ -130,8 +130,10 @@ impl KeyHistory {
         let mut known = self.entries.iter().filter_map(|entry| entry.seen.as_ref());
         let seen =
             if rng.chance(100) { known.find(|seen| !seen.values.is_empty()) } else { known.next_back() };
-        let seen = seen.filter(|_| form == Form::IfMatch || action == Action::Delete || rng.chance(600));
-        let seen = seen.filter(|_| action != Action::Read && !matches!(form, Form::If(_)));
+        let wants_seen =
+            seen.is_some() && (form == Form::IfMatch || action == Action::Delete || rng.chance(600));
+        let can_use_seen = action != Action::Read && !matches!(form, Form::If(_));
+        let seen = if wants_seen && can_use_seen { seen } else { None };
         let known_value = seen.and_then(|seen| seen.values.first().copied());
         let condition = match form {
             Form::Plain if is_ordinary || seen.is_none() => Condition::Always,
@@ -161,7 +163,10 @@ impl KeyHistory {
             _ => {
                 let mut update = Update::new(bucket, key, Vec::new());
                 let expiry = Expiry::from_time_to_live_ms(ttl_ms);
-                if let Some(value) = value.filter(|_| self.usage != Usage::Session && rng.chance(300)) {
+                if let Some(value) = value
+                    && self.usage != Usage::Session
+                    && rng.chance(300)
+                {
                     update.operations = vec![redis_set(value, expiry, condition)];
                 } else {
                     update.operations = operations(action, expiry);

@@ -169,7 +169,9 @@ impl Clients {
             }
             Next::Done(Ok(answer)) => {
                 let holds = matches!(&answer, Answer::Updated(updated) if updated.is_applied);
-                if let Some(write) = client.write.take().filter(|_| holds) {
+                if let Some(write) = client.write.take()
+                    && holds
+                {
                     return self.attempt(world, Client { retries: Retries::new(write), ..client });
                 }
                 entry.answered(answer);

@@ -102,7 +102,10 @@ impl Aims {
             .waiting
             .iter()
             .position(|&(from_us, wanted, _)| wanted == moment && from_us <= world.now_us)?;
-        let &(.., class) = self.waiting.get(at).filter(|_| world.rng.chance(600))?;
+        let &(.., class) = self.waiting.get(at)?;
+        if !world.rng.chance(600) {
+            return None;
+        }
         let other = world.rng.index(scope.nodes);
         let victim =
             world.rng.pick(&[machine, machine, machine, machine, self.victim.unwrap_or(machine), other]);

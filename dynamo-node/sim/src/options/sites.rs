@@ -61,10 +61,13 @@ impl Options {
                 .collect::<Vec<_>>()
         });
         self.setup = self.setup.clone().in_sites(&members, &spares);
-        self.setup.wan = Some(Wan::draw(rng)).filter(|_| self.presets.zones || rng.chance(800));
+        let wan = Wan::draw(rng);
+        self.setup.wan = (self.presets.zones || rng.chance(800)).then_some(wan);
         self.client_workload.clients = self.client_workload.clients.max(self.setup.zones + 1);
         self.classes.extend([Class::ZoneCut, Class::ZoneCrash].into_iter().filter(|_| rng.chance(500)));
-        if let Some(typed) = self.typed.as_mut().filter(|_| rng.chance(600)) {
+        if let Some(typed) = self.typed.as_mut()
+            && rng.chance(600)
+        {
             self.setup.local_conditions = Some(LOCAL);
             typed.kinds.push((rng.pick(&[Usage::Lock, Usage::Edits]), Shape::Counter));
         }

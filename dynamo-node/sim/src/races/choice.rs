@@ -20,7 +20,11 @@ pub(super) fn command(entries: &[Entry], shape: Shape, may_expire: bool, rng: &m
         1..5 => {
             let value = rng.chance(if shape == Shape::Counter { 800 } else { 200 }).then_some(value);
             let ttl_ms = (value.is_some() && expiry != Expiry::Never).then_some(ttl_ms);
-            return Command::Put { value, ttl_ms, read: read.map(|(at, _)| at).filter(|_| rng.chance(400)) };
+            let read = match read {
+                Some((at, _)) if rng.chance(400) => Some(at),
+                _ => None,
+            };
+            return Command::Put { value, ttl_ms, read };
         }
         5 => {
             let version = Some(read.map_or_else(Version::absent, |(_, got)| Version::of(got)));

@@ -37,7 +37,9 @@ pub(super) fn make_linearizable(bucket: &str) -> Command {
 impl Run {
     pub(super) fn schedule_bursts(&mut self) {
         let Some(profile) = &self.options.conditional else { return };
-        if let Some(at_us) = profile.upgrade_us.filter(|_| self.options.setup.mixes_releases()) {
+        if let Some(at_us) = profile.upgrade_us
+            && self.options.setup.mixes_releases()
+        {
             self.world.alarm(at_us, Alarm::Upgrade);
         }
         self.schedule_alarms(profile.pause_ms, profile.aimed_per_mille, Alarm::Burst(None));
@@ -88,7 +90,11 @@ impl Run {
         let joiner = placed.next.into_iter().flatten().find(|node| !placed.current.contains(node));
         let joiner = joiner.and_then(|&node| world.position_of(node));
         let is_first = !self.schedule.scheduled.iter().any(|fault| matches!(fault.what, Fault::Wipe(_)));
-        if let Some(joiner) = joiner.filter(|_| profile.wipes_joiner && is_first && world.rng.chance(700)) {
+        if let Some(joiner) = joiner
+            && profile.wipes_joiner
+            && is_first
+            && world.rng.chance(700)
+        {
             let longest_us = world.rng.pick(&[2 * round_us, 400_000]);
             let in_us = world.rng.below(longest_us);
             let for_us = world.rng.pick(&[1_000, 100_000, 2_000_000]);

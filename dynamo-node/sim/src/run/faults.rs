@@ -37,7 +37,10 @@ impl Run {
 
     pub(super) fn show_symptoms(&mut self) {
         self.options.gray.iter().for_each(|profile| profile.apply(&mut self.world));
-        for fault in self.schedule.active().filter(|_| !self.is_over) {
+        if self.is_over {
+            return;
+        }
+        for fault in self.schedule.active() {
             if let Fault::Gray(profile) = &fault.what {
                 profile.apply(&mut self.world);
             }

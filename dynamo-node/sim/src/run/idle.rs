@@ -107,7 +107,9 @@ impl Run {
                 break;
             }
         }
-        if let Some(message) = self.omits(test_key)?.filter(|_| !is_excused) {
+        if let Some(message) = self.omits(test_key)?
+            && !is_excused
+        {
             let name = &self.world.machine(wrong).me.name;
             let message = format!("the clock of {name} is off by {} h, and {message}", by_ms / HOUR_MS);
             self.violations.push(self.violation(Check::Listing, message));

@@ -527,7 +527,7 @@ impl Run {
                 .get(test_key)
                 .is_some_and(|test_key| !test_key.keeps_siblings);
             let action = ClientAction::Write {
-                context: self.workload.newest_context(0, test_key).filter(|_| is_lww),
+                context: if is_lww { self.workload.newest_context(0, test_key) } else { None },
                 deletes: false,
                 ttl_ms: None,
                 durability: None,

@@ -30,8 +30,10 @@ impl Run {
     }
 
     pub(super) fn typed_burst(&mut self) {
-        let is_enabled = self.world.current_state().has_consensus();
-        let Some(profile) = self.options.typed.as_ref().filter(|_| is_enabled) else { return };
+        if !self.world.current_state().has_consensus() {
+            return;
+        }
+        let Some(profile) = &self.options.typed else { return };
         let turn = usize::try_from(self.world.now_us / 1_000 / profile.turn_ms).unwrap_or(0);
         if let Some(key) = self.typed.key_of(&self.world, profile, turn % profile.kinds.len()) {
             self.typed.burst(&mut self.world, key);

@@ -172,7 +172,7 @@ impl Chooser<'_> {
         let ttl = self.ttl();
         let value = text(amount(position));
         let read = self.key.entries.iter().rposition(|entry| entry.got().is_some());
-        let read = read.filter(|_| self.rng.chance(600));
+        let read = if read.is_some() && self.rng.chance(600) { read } else { None };
         let expiry = self.rng.pick(&[Expiry::Never, Expiry::Never, ttl]);
         let operation = match (shape, self.rng.below(12)) {
             (Shape::Counter, 0..2) | (_, 0) => {

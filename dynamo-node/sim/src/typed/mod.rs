@@ -119,7 +119,7 @@ impl Clients {
             world.setup.local_conditions.unwrap_or(LWW)
         };
         let row = |suffix| Row::new(bucket, Key::new(format!("typed-{key}-{suffix}")).expect("a short key"));
-        let target = self.target.filter(|_| key.is_multiple_of(2));
+        let target = if key.is_multiple_of(2) { self.target } else { None };
         let row = (0..u32::MAX)
             .map(row)
             .find(|row| target.is_none_or(|target| partitions.of(row.token()) == target))?;
@@ -198,7 +198,10 @@ impl Clients {
 
     fn proceed(&mut self, world: &mut World, client: Client) {
         let key = self.history(client.key);
-        let Some(left) = client.left.checked_sub(1).filter(|_| key.is_open(REQUESTS_MAX)) else { return };
+        let Some(left) = client.left.checked_sub(1) else { return };
+        if !key.is_open(REQUESTS_MAX) {
+            return;
+        }
         if self.changes_actors {
             let partition = world.current_state().partitions.of(key.row.token());
             world.machines.iter_mut().for_each(|machine| _ = machine.disk.minters.remove(&partition));

@@ -126,7 +126,8 @@ impl World {
     /// Whether a node still holds the metadata of an earlier admission, by which it owns a partition that was purged without it.
     fn missed_purges_while_dismissed(&self, position: usize) -> bool {
         let machine = self.machine(position);
-        let (me, Some(persisted)) = (machine.me.node, &machine.disk.persisted) else { return false };
+        let me = machine.me.node;
+        let Some(persisted) = &machine.disk.persisted else { return false };
         let stale = &persisted.metadata.state;
         let current = self.current_state();
         let [was, is] = [stale, current].map(|state| {

@@ -109,7 +109,8 @@ impl World {
         // The laws do not cover truncated clocks, forgotten request ids, or dots that consensus has reused.
         let is_exempt =
             is_truncated || self.overflowed_rows.contains(row) || (is_void && record.votes.is_some());
-        let broken = states.front().zip(states.back()).filter(|_| !is_exempt).and_then(|(oldest, newest)| {
+        let samples = if is_exempt { None } else { states.front().zip(states.back()) };
+        let broken = samples.and_then(|(oldest, newest)| {
             let law = broken_law(&record, newest, oldest)?;
             Some(format!("{row:?}: merging is not {law} for {record:?}, {newest:?} and {oldest:?}"))
         });

@@ -36,7 +36,10 @@ impl World {
         let from = self.setup.zone_of(from);
         let to = self.setup.zone_of(to);
         let now_us = self.now_us;
-        let Some(wan) = self.setup.wan.filter(|_| from != to) else { return Some(ready_us) };
+        let wan = match self.setup.wan {
+            Some(wan) if from != to => wan,
+            _ => return Some(ready_us),
+        };
         let is_plain_queue = self.mutant == Some(Mutant::UnboundedQueue);
         let traffic = if is_plain_queue { Traffic::Control } else { body.traffic(bytes) };
         let busy_until_us = self.lanes.busy_until_us.entry((from, to)).or_default();

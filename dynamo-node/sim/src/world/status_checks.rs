@@ -30,9 +30,10 @@ impl World {
 
     /// Checks that no ring change is reported as stalled before the first fault.
     pub(super) fn check_progress_report(&mut self, from: usize, body: &Body) {
-        let (Body::Transfer(Transfer::Progress(progress)), false) = (body, self.had_faults) else {
+        let Body::Transfer(Transfer::Progress(progress)) = body else { return };
+        if self.had_faults {
             return;
-        };
+        }
         self.coverage.count("progress reported in a healthy cluster");
         if let Some(reason) = &progress.stalled {
             let message =

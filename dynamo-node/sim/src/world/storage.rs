@@ -95,7 +95,9 @@ impl World {
         let unquarantined = self.machine(position).disk.before_quarantine(lane);
         let Some(executed) = self.machine_mut(position).disk.execute(lane) else { return };
         // On a disk that was never replaced, a quarantine must lose nothing.
-        if let Some(before) = unquarantined.filter(|_| self.machine(position).was_wiped) {
+        if let Some(before) = unquarantined
+            && self.machine(position).was_wiped
+        {
             self.note_differences(position, &before);
         }
         if let (Some((owner, row, Some(record))), Ok(Some(Outcome::Row(WriteResult { forgot: true, .. })))) =
@@ -110,7 +112,9 @@ impl World {
                 if self.machine(position).was_lost {
                     self.note_lost(position, row.clone());
                 }
-                if let Some(row) = row.as_ref().filter(|_| self.setup.has_updates) {
+                if let Some(row) = &row
+                    && self.setup.has_updates
+                {
                     if let Some(motion) = motion {
                         self.note_motion(position, row, &motion);
                     }

@@ -299,8 +299,10 @@ impl World {
     }
 
     fn path(&self, from: usize, to: usize) -> Path {
-        let wan = self.setup.wan.filter(|_| self.setup.zone_of(from) != self.setup.zone_of(to));
-        let usual = wan.map_or(LAN_BYTES_PER_SECOND, |wan| wan.bytes_per_second);
+        let usual = match self.setup.wan {
+            Some(wan) if self.setup.zone_of(from) != self.setup.zone_of(to) => wan.bytes_per_second,
+            _ => LAN_BYTES_PER_SECOND,
+        };
         let bytes_per_second = self.streams.impairment(from, to).bytes_per_second.unwrap_or(usual);
         Path { bytes_per_second, round_trip_us: self.round_trip_us(from, to) }
     }

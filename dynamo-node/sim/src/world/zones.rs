@@ -40,7 +40,10 @@ impl World {
         question: impl FnOnce(CallId) -> Input,
     ) -> CallId {
         let other = self.setup.zone_of(machine);
-        let Some(wan) = self.setup.wan.filter(|_| zone != other) else { return self.ask(machine, question) };
+        let wan = match self.setup.wan {
+            Some(wan) if zone != other => wan,
+            _ => return self.ask(machine, question),
+        };
         // A zone's number is also the position of its first machine.
         if self.network.is_isolated(zone) || self.network.is_isolated(machine) {
             return self.next_call();

@@ -25,7 +25,9 @@ pub(crate) fn check_with<'a>(
         input.replicas = new.replicas;
     }
     // The lists would undo whatever the operation does to the same partitions.
-    if let Some(operation) = input.moving.filter(|_| !new.reassignments.is_empty()) {
+    if let Some(operation) = input.moving
+        && !new.reassignments.is_empty()
+    {
         let what = format!("operation {operation} is still moving partitions");
         return Err(Rejection::conflict(what, "wait for it with `op wait`").into_failure(NOTHING_STAGED));
     }

@@ -33,8 +33,11 @@ pub(super) fn live_replicas_least(
     };
     let has_sites = super::sites::are_involved(input, draft);
     let site_of = |node: &NodeId| {
+        if !has_sites {
+            return None;
+        }
         let member = draft.members.get(node).or_else(|| input.members.get(node));
-        member.filter(|_| has_sites).map(|member| &member.zone)
+        member.map(|member| &member.zone)
     };
     let live = |list: &[NodeId]| {
         let sites = list.chunk_by(|one, other| site_of(one) == site_of(other));

@@ -17,13 +17,10 @@ pub(super) fn inherit(input: &PlannerInput<'_>, draft: &mut Draft<'_>) {
     };
     draft.lost.extend(state.members.keys().filter(|&&node| state.is_lost(node)));
     draft.members.retain(|node, _| !draft.lost.contains(node));
-    let resize = state
-        .replication
-        .operations
-        .get(&old.operation)
-        .filter(|_| !old.is_cancelled && input.replicas.is_none());
-    if let Some(resize) =
-        resize.filter(|resize| resize.to < resize.from || usize::from(resize.to) <= draft.members.len())
+    if !old.is_cancelled
+        && input.replicas.is_none()
+        && let Some(resize) = state.replication.operations.get(&old.operation)
+        && (resize.to < resize.from || usize::from(resize.to) <= draft.members.len())
     {
         draft.quorum = input.quorum.resized(resize.to).unwrap_or(input.quorum);
     }

@@ -437,7 +437,9 @@ impl Exchange {
 
     /// Records that the peer did not send `missing` records that this node lacks.
     fn note_missing(&mut self, missing: u64) {
-        self.gaps.extend(self.differing.front().filter(|_| missing > 0));
+        if missing > 0 {
+            self.gaps.extend(self.differing.front());
+        }
         if missing > 0 && self.purpose == Purpose::Fill {
             // The peer cannot read them, or has just dropped them. While it is an owner, readers see its
             // error, but its successor would report "not found" (invariant C4).

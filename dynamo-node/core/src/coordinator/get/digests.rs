@@ -44,7 +44,10 @@ impl Digests {
 
     /// When to stop waiting for the source.
     pub(super) fn fetch_at(&self) -> Option<Instant> {
-        self.source.filter(|_| !self.unmatched.is_empty()).map(|(_, late_at)| late_at)
+        if self.unmatched.is_empty() {
+            return None;
+        }
+        self.source.map(|(_, late_at)| late_at)
     }
 }
 

@@ -45,8 +45,9 @@ impl Get {
             && !self.tally.awaits(me)
         {
             let is_found = self.merged.as_ref().is_some_and(|merged| !merged.clock.is_empty());
-            self.known =
-                self.answers.values().find_map(|hash| *hash).filter(|_| is_found && self.answers.len() == 1);
+            if is_found && self.answers.len() == 1 {
+                self.known = self.answers.values().find_map(|hash| *hash);
+            }
         }
     }
 }

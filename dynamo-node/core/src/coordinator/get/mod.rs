@@ -182,7 +182,7 @@ impl Get {
 
     /// The start time, if the get is unanswered and counts as load.
     pub(super) fn unanswered_since(&self) -> Option<Instant> {
-        self.caller.filter(|_| !self.is_poll).map(|_| self.stopwatch.began)
+        (self.caller.is_some() && !self.is_poll).then_some(self.stopwatch.began)
     }
 
     pub(super) fn row(&self) -> &Row {
@@ -339,7 +339,7 @@ impl Get {
             let is_poll = self.is_poll;
             let wants_digest = self.wants_digest(view, target.node);
             // Only a hedged read saves the replica its disk read. The others also find corrupt copies.
-            let known_leaf = known.and(self.known_leaf).filter(|_| self.is_hedged);
+            let known_leaf = if self.is_hedged && known.is_some() { self.known_leaf } else { None };
             cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf });
         }
     }
@@ -357,7 +357,7 @@ impl Get {
                 }
                 // A rejected local record was not merged, so replicas with the same hash must still send
                 // theirs.
-                self.known = self.answers.get(&me).copied().flatten().filter(|_| is_found);
+                self.known = if is_found { self.answers.get(&me).copied().flatten() } else { None };
                 self.read_remote(cx, view, op);
             }
             Event::StoreFailed(StoreFailure::NoMemory) => return self.refuse_for_memory(cx, view),
@@ -499,7 +499,8 @@ impl Get {
     /// Retries wait for failure detection, so they are useless once too many owners are down.
     fn discourage_retry(&self, cx: &mut Context<'_>, view: View<'_>) {
         let owners = self.list.readers.iter().filter(|&&owner| view.members.is_not_down(owner)).count();
-        cx.final_for = self.caller.filter(|_| owners < usize::from(self.tally.needed()));
+        let is_hopeless = owners < usize::from(self.tally.needed());
+        cx.final_for = if is_hopeless { self.caller } else { None };
     }
 }
 

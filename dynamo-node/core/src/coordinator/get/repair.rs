@@ -112,8 +112,8 @@ impl Get {
         let purge_epoch = self.purge_epoch.unwrap_or_default();
         // If all replicas agree, the merge has the same hash.
         let first = self.answers.values().next().copied().flatten();
-        let agreed = first.filter(|_| self.answers.values().all(|answer| *answer == first));
-        let newest = agreed.or_else(|| Some(merged.hash()));
+        let is_agreed = first.is_some() && self.answers.values().all(|answer| *answer == first);
+        let newest = if is_agreed { first } else { Some(merged.hash()) };
         let me = cx.me.node;
         for &owner in &self.list.readers {
             let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest)

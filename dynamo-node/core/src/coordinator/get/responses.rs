@@ -102,8 +102,8 @@ impl Get {
         if counts {
             // Rank the fastest remote replica even if R is 1.
             let is_early = self.tally.reached() < self.tally.needed().max(2);
-            self.fast_replica =
-                Some(from).filter(|_| is_early && self.hedge_targets.is_empty() && from != cx.me.node);
+            let is_fast = is_early && self.hedge_targets.is_empty() && from != cx.me.node;
+            self.fast_replica = is_fast.then_some(from);
             self.tally.count(from);
             self.stopwatch.counted(cx, from, self.tally.verdict());
             return;

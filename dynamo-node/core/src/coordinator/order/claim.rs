@@ -107,7 +107,10 @@ impl Grants {
 
     /// Asks for the grants that the open claim lacks. Returns whether it has just succeeded.
     pub(super) fn pursue(&mut self, cx: &mut Context<'_>, view: View<'_>) -> bool {
-        let Some(own) = self.own.filter(|_| !self.is_wanted(cx.me.node)) else { return false };
+        let Some(own) = self.own else { return false };
+        if self.is_wanted(cx.me.node) {
+            return false;
+        }
         let now = cx.now.monotonic;
         let missing = self.missing(cx, view).collect::<Vec<_>>();
         let waited_ms = now.since_ms(own.began);

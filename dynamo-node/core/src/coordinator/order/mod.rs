@@ -127,7 +127,10 @@ impl Coordinator {
         let (reservation, is_read) = waiter.update().map_or((None, false), |update| {
             (update.reservation, update.operations.is_empty() && update.returns_contents)
         });
-        let kind = reservation.filter(|_| is_read).map_or(Kind::Update, Kind::Reserve);
+        let kind = match reservation {
+            Some(number) if is_read => Kind::Reserve(number),
+            _ => Kind::Update,
+        };
         let has_turn =
             self.order.keys.get_mut(&row).is_some_and(|key| {
                 key.reservation.take_if(|(number, _)| Some(*number) == reservation).is_some()
@@ -313,8 +316,10 @@ impl Coordinator {
             let is_overdue = |queued: &Queued| {
                 let is_urgent = held_up_since.is_some() || queued.has_failed_over();
                 // The lagging node's handover time began with the claim, and this put has waited for it already.
-                let claimed = held_up_since.filter(|_| queued.has_failed_over());
-                let since = claimed.map_or(queued.since, |claimed| claimed.min(queued.since));
+                let since = match held_up_since {
+                    Some(claimed) if queued.has_failed_over() => claimed.min(queued.since),
+                    _ => queued.since,
+                };
                 let wait_ms = if is_urgent { handover_ms.min(wait_max_ms) } else { wait_max_ms };
                 now >= queued.deadline || (queued.kind == Kind::Put && now.since_ms(since) >= wait_ms)
             };

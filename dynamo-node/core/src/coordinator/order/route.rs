@@ -76,7 +76,7 @@ fn candidates(view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Ve
             readers.iter().copied().filter(is_fit).collect()
         };
     // An owner that is about to lose the partition would need every vote to finish its rounds after the handover.
-    let transition = view.state().transition.as_ref().filter(|_| view.state().has_write_order());
+    let transition = if view.state().has_write_order() { view.state().transition.as_ref() } else { None };
     let moving = transition.and_then(|transition| transition.moves.get(&view.partition_of(row)));
     nodes.sort_by_key(|&node| {
         (

@@ -78,7 +78,9 @@ impl Versions {
     }
 
     fn add(&mut self, node: NodeId, entry: &ScanEntry, counts: bool, has_values: bool) {
-        self.whole.extend(entry.record.as_ref().filter(|_| has_values).cloned());
+        if has_values {
+            self.whole.extend(entry.record.clone());
+        }
         match (&mut self.record, &entry.record) {
             (_, None) => {
                 self.corrupt_at = Some(node);
@@ -180,7 +182,9 @@ impl<'a> Merged<'a> {
     ) -> Result<bool, NodeId> {
         let intact = self.counted.len().saturating_sub(versions.corrupt_votes);
         let is_known = versions.record.is_some() || versions.summary.is_some() || versions.is_listed;
-        if let Some(node) = versions.corrupt_at.filter(|_| intact < needed || !is_known) {
+        if let Some(node) = versions.corrupt_at
+            && (intact < needed || !is_known)
+        {
             return Err(node);
         }
         // A key without versions may be newer than a tombstone. Only a quorum of versions overrules it.

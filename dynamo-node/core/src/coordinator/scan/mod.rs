@@ -325,45 +325,47 @@ impl Scan {
                 }
             }
             let replicas = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
-            let lists_rows = self.page.kind != RequestKind::Digests;
-            for (row, versions) in merged.rows(self.reader.wall).filter(|_| lists_rows) {
-                if versions.is_disputed() && !flaw!(cx.config, trusts_one_summary) {
-                    if self.disputed.last().is_some_and(|&last| row.token() < last) {
-                        // Writes cause new disputes as fast as rounds settle the old ones.
-                        self.page.detail = ScanDetail::Keys;
-                    }
-                    self.disputed = self.find_disputed(view, until);
-                    return Ok(());
-                }
-                let verdict = merged.is_live(&versions, needed, self.reader.wall);
-                let is_live = match verdict {
-                    Ok(is_live) => is_live,
-                    // No other owner can repair the row. List it so that the scan can continue; reading the
-                    // key reports the corruption.
-                    Err(_) if owners.len() == 1 => true,
-                    Err(_) if needed == 1 && flaw!(cx.config, lists_corrupt_rows) => true,
-                    Err(node) => {
-                        let reason = format!(
-                            "its copy of key {} is corrupt, and too few other replicas have one",
-                            row.key()
-                        );
-                        return Err((partition, store_failed(view, node, reason)));
-                    }
-                };
-                if is_live && self.page.kind == RequestKind::Records {
-                    let record = versions.with_values().filter(|_| verdict.is_ok());
-                    if record.is_none() && !self.wants_all_values {
-                        self.wants_all_values = true;
+            if self.page.kind != RequestKind::Digests {
+                for (row, versions) in merged.rows(self.reader.wall) {
+                    if versions.is_disputed() && !flaw!(cx.config, trusts_one_summary) {
+                        if self.disputed.last().is_some_and(|&last| row.token() < last) {
+                            // Writes cause new disputes as fast as rounds settle the old ones.
+                            self.page.detail = ScanDetail::Keys;
+                        }
+                        self.disputed = self.find_disputed(view, until);
                         return Ok(());
                     }
-                    let got = record
-                        .and_then(|record| get_response(cx, view, row, &record, self.reader, replicas).ok());
-                    self.page.pass_record(row, got);
-                } else {
-                    self.page.pass_row(row, is_live);
-                }
-                if self.page.is_full() {
-                    return Ok(());
+                    let verdict = merged.is_live(&versions, needed, self.reader.wall);
+                    let is_live = match verdict {
+                        Ok(is_live) => is_live,
+                        // No other owner can repair the row. List it so that the scan can continue; reading the
+                        // key reports the corruption.
+                        Err(_) if owners.len() == 1 => true,
+                        Err(_) if needed == 1 && flaw!(cx.config, lists_corrupt_rows) => true,
+                        Err(node) => {
+                            let reason = format!(
+                                "its copy of key {} is corrupt, and too few other replicas have one",
+                                row.key()
+                            );
+                            return Err((partition, store_failed(view, node, reason)));
+                        }
+                    };
+                    if is_live && self.page.kind == RequestKind::Records {
+                        let record = if verdict.is_ok() { versions.with_values() } else { None };
+                        if record.is_none() && !self.wants_all_values {
+                            self.wants_all_values = true;
+                            return Ok(());
+                        }
+                        let got = record.and_then(|record| {
+                            get_response(cx, view, row, &record, self.reader, replicas).ok()
+                        });
+                        self.page.pass_record(row, got);
+                    } else {
+                        self.page.pass_row(row, is_live);
+                    }
+                    if self.page.is_full() {
+                        return Ok(());
+                    }
                 }
             }
             self.page.pass(range.last);
@@ -429,7 +431,9 @@ impl Scan {
 
     fn timed_out(&self, view: View<'_>) -> Failure {
         let count = |nodes: usize| u8::try_from(nodes).unwrap_or(u8::MAX);
-        if let Some(&partition) = self.page.remaining.front().filter(|_| !self.round.window.is_empty()) {
+        if let Some(&partition) = self.page.remaining.front()
+            && !self.round.window.is_empty()
+        {
             let owners = view.local_readers(partition);
             let range = self.page.range_of(partition);
             let Merged { counted, uncompared, .. } =

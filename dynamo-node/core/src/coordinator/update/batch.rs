@@ -45,13 +45,15 @@ impl<'a> Draft<'a> {
     ) -> Result<Self, Failure> {
         let mut record = found.record.as_deref().cloned().unwrap_or_default();
         let votes = Arc::unwrap_or_clone(record.votes.take().unwrap_or_default());
-        if let Some(pending) = votes.pending.filter(|_| !flaw!(cx.config, ignores_pending)) {
+        if let Some(pending) = votes.pending
+            && !flaw!(cx.config, ignores_pending)
+        {
             let pending = pending
                 .decode()
                 .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
             record.merge(&Record { votes: None, ..pending });
         }
-        let clocks = found.clocks.filter(|_| !flaw!(cx.config, single_clock_expiry));
+        let clocks = if flaw!(cx.config, single_clock_expiry) { None } else { found.clocks };
         let (earliest, latest) = clocks.unwrap_or((cx.now.wall, cx.now.wall));
         let is_changed = record.remove_expired(earliest);
         Ok(Self {

@@ -95,7 +95,10 @@ impl Updates {
 
 /// The row of a request that takes turns. A read that repairs a corrupt row does not.
 pub(super) fn row_of(view: View<'_>, caller: Caller, verb: &Verb) -> Option<Row> {
-    let (bucket, key) = key_of(verb).filter(|_| caller != Caller::Internal)?;
+    if caller == Caller::Internal {
+        return None;
+    }
+    let (bucket, key) = key_of(verb)?;
     (is_update(verb) || view.state().is_linearizable(bucket)).then(|| Row::new(bucket, key.clone()))
 }
 

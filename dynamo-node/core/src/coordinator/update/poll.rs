@@ -165,8 +165,10 @@ impl Poll {
                 // The local store always responds.
                 *status = Status::Asked(if *node == me { Instant(u64::MAX) } else { now.plus_ms(wait_ms) });
                 let mut request = Box::new(self.request.clone());
-                if let Question::Vote(Motion::Commit(_, proposal)) = &mut request.question {
-                    proposal.take_if(|_| self.have_proposal.contains(node));
+                if let Question::Vote(Motion::Commit(_, proposal)) = &mut request.question
+                    && self.have_proposal.contains(node)
+                {
+                    *proposal = None;
                 }
                 cx.send(*node, Body::AskVote(request));
                 trace::note(cx, batch, *node, phase, || RoundStep::Sent);

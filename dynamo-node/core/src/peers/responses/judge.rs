@@ -91,9 +91,12 @@ impl Responses {
         self.usual_near_ms = own_ms;
         for subject in subjects {
             let Some(record) = self.records.get_mut(&subject.node) else { continue };
-            let Some(site) = sites.get(&subject.site).filter(|_| subject.is_reachable) else {
-                record.lateness.hold(now);
-                continue;
+            let site = match sites.get(&subject.site) {
+                Some(site) if subject.is_reachable => site,
+                _ => {
+                    record.lateness.hold(now);
+                    continue;
+                }
             };
             let usual = |peaks: fn(&Group) -> &Peaks, own| {
                 peaks(site).median_without(own).or_else(|| peaks(&all).median_without(own))
@@ -103,22 +106,28 @@ impl Responses {
             let usual_ms = usual(|group| &group.disks, record.disk.peak_ms()).unwrap_or(0);
             let disk = Delay { ms: record.disk.take_new_ms(now), usual_ms, is_disk: true };
             let ms = record.network.take_new_ms(now).max(silence_ms).saturating_sub(subject.round_trip_ms);
-            let network = usual(|group| &group.waits, peak_ms.max(silence_ms))
-                .filter(|_| subject.node != me)
-                .map(|usual_ms| Delay { ms, usual_ms: usual_ms.max(own_ms), is_disk: false });
+            let network = match usual(|group| &group.waits, peak_ms.max(silence_ms)) {
+                Some(usual_ms) if subject.node != me => {
+                    Delay { ms, usual_ms: usual_ms.max(own_ms), is_disk: false }
+                }
+                _ => Delay::default(),
+            };
             let ms = record.shortest.ms().saturating_sub(subject.round_trip_ms);
-            let steady = (site.latest.median_without(record.last_delay_ms.max(silence_ms)))
-                .filter(|_| ms >= STEADY_MS)
-                .map(|usual_ms| Delay { ms, usual_ms, is_disk: false });
+            let steady = match site.latest.median_without(record.last_delay_ms.max(silence_ms)) {
+                Some(usual_ms) if ms >= STEADY_MS => Delay { ms, usual_ms, is_disk: false },
+                _ => Delay::default(),
+            };
             if !flaw!(cx.config, ignores_outliers) {
-                record.lateness.judge(now, [disk, steady.unwrap_or_default(), network.unwrap_or_default()]);
+                record.lateness.judge(now, [disk, steady, network]);
             }
             if subject.node == me {
                 continue;
             }
             // A far link has delays of its own, which say nothing about the node.
-            let usual_ms =
-                usual(|group| &group.replies, peak_ms).filter(|_| subject.site.is_none()).unwrap_or(peak_ms);
+            let usual_ms = match usual(|group| &group.replies, peak_ms) {
+                Some(usual_ms) if subject.site.is_none() => usual_ms,
+                _ => peak_ms,
+            };
             if !subject.is_remote {
                 jitter_ms = jitter_ms.max(peak_ms.min(usual_ms));
             }

@@ -92,7 +92,10 @@ impl UpdateBatch {
     /// Runs the updates on a record that already includes what was read.
     pub fn apply(&self, record: &mut Arc<Record>, minter: &mut Minter, fresh: Actor) -> Applied {
         let mut applied = Applied::default();
-        let sites_of = |update: &Update| self.sites.as_ref().filter(|_| !update.may_converge());
+        let sites_of = |update: &Update| match &self.sites {
+            Some(sites) if !update.may_converge() => Some(sites),
+            _ => None,
+        };
         for updates in self.updates.chunk_by(|one, next| sites_of(one).or(sites_of(next)).is_none()) {
             let mut commit = |record: &mut Arc<Record>, edit| {
                 let dot = minter.next(record.clock.get(minter.actor), fresh);
@@ -120,7 +123,9 @@ impl UpdateBatch {
     fn expired(&self, record: &Record) -> Option<Record> {
         let mut expired = record.expires().is_some_and(|at| at <= self.wall()).then(|| record.clone())?;
         expired.expire(self.wall());
-        if let Some((_, dot)) = expired.lww_floor.filter(|_| flaw!(self, resets_at_now)) {
+        if let Some((_, dot)) = expired.lww_floor
+            && flaw!(self, resets_at_now)
+        {
             expired.reset_to((Stamp::at(self.wall()), dot));
         }
         Some(expired)
@@ -135,16 +140,13 @@ impl UpdateBatch {
         let wall = self.wall();
         let expired = self.expired(record);
         // The owners that were not read may have extended the TTL, and a stored expiry would erase the collection there.
-        let doubt = self
-            .read_failure
-            .as_ref()
-            .filter(|_| expired.is_some() && self.sites.is_none())
-            .and_then(|failure| {
-                Some((
-                    record.typed_contents(wall).map(|(held, _)| held).filter(|held| held.is_collection())?,
-                    failure,
-                ))
-            });
+        let doubt = match &self.read_failure {
+            Some(failure) if expired.is_some() && self.sites.is_none() => {
+                let held = record.typed_contents(wall).map(|(held, _)| held);
+                held.filter(|held| held.is_collection()).map(|held| (held, failure))
+            }
+            _ => None,
+        };
         let mut draft = Draft::new(expired.as_ref().unwrap_or(record).contents(wall), self.environment);
         let results: Vec<_> = updates.iter().map(|update| evaluate(update, &mut draft, doubt)).collect();
         let mut change = draft.into_change();
@@ -193,7 +195,8 @@ impl UpdateBatch {
         let Edit { expired, change, is_in_doubt, is_take } = edit;
         let keeps_expired = (is_in_doubt || self.sites.is_some()) && (is_take || !change.is_reset);
         let before = expired.map(|expired| std::mem::replace(record, Arc::new(expired)));
-        let unexpired = before.filter(|_| keeps_expired).map(|before| (before, change.names.clone()));
+        let unexpired =
+            if keeps_expired { before.map(|before| (before, change.names.clone())) } else { None };
         let author = Author {
             dot,
             request: self.request,
@@ -267,8 +270,9 @@ fn evaluate(
     draft: &mut Draft,
     doubt: Option<(DataType, &Failure)>,
 ) -> Result<Updated, Failure> {
-    let Some((held, failure)) = doubt.filter(|_| !deletes(update)) else {
-        return update::evaluate_next(update, draft);
+    let (held, failure) = match doubt {
+        Some(doubt) if !deletes(update) => doubt,
+        _ => return update::evaluate_next(update, draft),
     };
     let mut trial = draft.clone();
     let updated = update::evaluate_next(update, &mut trial)?;

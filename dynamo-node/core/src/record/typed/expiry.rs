@@ -121,7 +121,10 @@ impl Record {
     /// It resets to a stamp above the base, which leaves space for the entries that expire with it.
     fn base_deadline(&self) -> Option<Deadline> {
         let values = || self.siblings.iter().filter(|(_, sibling)| sibling.content != Content::Tombstone);
-        let (&dot, _) = values().next_back().filter(|_| !self.is_base_overridden())?;
+        let (&dot, _) = values().next_back()?;
+        if self.is_base_overridden() {
+            return None;
+        }
         let at = values().try_fold(Timestamp(0), |last, (_, sibling)| Some(last.max(sibling.expires?)))?;
         Some(Deadline::new(at, self.reset_stamp()?.next_update(), dot))
     }

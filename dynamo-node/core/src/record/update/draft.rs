@@ -156,7 +156,10 @@ impl Draft {
 
     fn checked_size(&self, bytes: u64) -> Result<usize, OperationError> {
         let max = self.environment.value_bytes_max;
-        usize::try_from(bytes).ok().filter(|_| bytes <= max).ok_or(OperationError::TooLong { bytes, max })
+        match usize::try_from(bytes) {
+            Ok(size) if bytes <= max => Ok(size),
+            _ => Err(OperationError::TooLong { bytes, max }),
+        }
     }
 
     /// Without an `expiry` an existing key keeps its own, even if this clock has passed it.

@@ -109,7 +109,7 @@ fn run(update: &Update, draft: &mut Draft, updated: &mut Updated) -> Result<(), 
         |error: &OperationError| update.is_all_or_nothing || (update.aborts_at_limit && error.is_limit());
     let is_undone =
         result.is_err() || updated.results.iter().any(|result| result.as_ref().is_err_and(aborts));
-    if let Some(before) = before.filter(|_| is_undone) {
+    if is_undone && let Some(before) = before {
         *draft = before;
         updated.is_written = false;
     }

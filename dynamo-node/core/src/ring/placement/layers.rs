@@ -102,8 +102,8 @@ impl Layers {
         if !layout.is_original(partition, donor) {
             return equal.and_then(|layer| layer.receiver(&vacancy));
         }
-        let mut displaced = layout.displaced(partition).filter(|_| equal.is_some());
-        let back = displaced.find(|&member| self.rank.at(member) == rank + 1 && vacancy.takes(member));
+        let may_return = |&member: &usize| self.rank.at(member) == rank + 1 && vacancy.takes(member);
+        let back = if equal.is_some() { layout.displaced(partition).find(may_return) } else { None };
         let further = || self.first.get(moves + 1).and_then(|&rank| self.near_to_far.get(rank));
         back.or_else(|| further()?.receiver(&vacancy))
     }
@@ -190,8 +190,10 @@ impl Search {
     ) {
         let zone = layout.members().zone(member);
         let members = self.unreached.iter_mut().find(|(other, _)| *other == zone);
-        let Some((_, members)) = members.filter(|_| vacancy.takes(member)) else { return };
-        if let Ok(at) = members.binary_search(&member) {
+        let Some((_, members)) = members else { return };
+        if vacancy.takes(member)
+            && let Ok(at) = members.binary_search(&member)
+        {
             members.remove(at);
             reached.push(member);
         }

@@ -216,9 +216,12 @@ impl<'a> Layout<'a> {
     fn restored(&self, partition: usize) -> Vec<usize> {
         let mut list = self.list(partition).to_vec();
         let stays = |member: &usize| self.is_original(partition, *member);
-        let slots = self.before.get(partition).filter(|_| self.has_displaced.at(partition));
+        let slots = match self.before.get(partition) {
+            Some(slots) if self.has_displaced.at(partition) => slots,
+            _ => return list,
+        };
         let mut in_order = Vec::with_capacity(self.n);
-        for member in slots.into_iter().flatten().map(|&node| self.members.number(node)) {
+        for member in slots.iter().map(|&node| self.members.number(node)) {
             if list.contains(&member) && !in_order.contains(&member) {
                 in_order.push(member);
             }

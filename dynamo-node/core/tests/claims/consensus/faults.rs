@@ -120,7 +120,8 @@ fn a_wiped_owner_votes_only_after_repairing_from_every_other_even_across_a_resta
 #[test]
 fn a_corrupt_row_votes_only_after_a_read_of_every_other_owner() {
     let mut fixture = cluster(5, 5);
-    let ([a, _, c, _, e], row) = (owners(&fixture), fixture.row(KEY));
+    let [a, _, c, _, e] = owners(&fixture);
+    let row = fixture.row(KEY);
     assert_eq!(increment(&mut fixture, a), Ok(1));
     fixture.stop(e);
     fixture.store_mut(c).damaged.insert(row.clone());

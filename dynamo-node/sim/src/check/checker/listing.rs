@@ -49,7 +49,10 @@ impl Checker<'_> {
         let keeps_siblings = self.keeps_siblings(test_key);
         let gone = self.gone.by(ended_us, test_key, &self.pasts);
         // Under last-writer-wins a deletion also removes what it has not seen.
-        let nth = required.writes.first_not_in(gone).filter(|_| keeps_siblings || gone.is_empty())?;
+        if !keeps_siblings && !gone.is_empty() {
+            return None;
+        }
+        let nth = required.writes.first_not_in(gone)?;
         self.pasts.at(test_key, nth)
     }
 

@@ -192,7 +192,9 @@ impl<'a> Checker<'a> {
             before.iter().for_each(|&write| session.insert(self.pasts.nth(write)));
             results.push(self.covers(read, &seen, &session, &covered, Check::Session));
             results.push(self.no_false_siblings(&seen));
-            if let Some(durable_writes) = self.durable_writes.get(&read.test_key).filter(|_| read.is_final) {
+            if read.is_final
+                && let Some(durable_writes) = self.durable_writes.get(&read.test_key)
+            {
                 results.push(self.covers(read, &seen, &durable_writes.writes, &covered, Check::Survival));
             }
         }

@@ -68,9 +68,10 @@ impl World {
     /// Once a clock has jumped, a node's cluster time also changes when it hears from others.
     pub(in crate::world) fn note_time(&mut self, position: usize) {
         let machine = self.machine(position);
-        let Some(node) = machine.node.as_ref().filter(|_| !self.clock_errors.changes_us.is_empty()) else {
+        let Some(node) = &machine.node else { return };
+        if self.clock_errors.changes_us.is_empty() {
             return;
-        };
+        }
         let offset_ms = node.cluster_time(machine.now(self.now_us)).0 - self.now_us / 1_000;
         if self
             .clock_errors

@@ -79,11 +79,8 @@ impl World {
 
     /// The count of a request that has just succeeded, by any version since `oldest`. A listing has no token.
     pub(crate) fn counted(&self, access: Access, asked: Option<u8>, oldest: u64, token: Option<Token>) -> u8 {
-        let tuned = self
-            .setup
-            .tuning
-            .filter(|_| asked.is_none())
-            .and_then(|_| self.lowest_of_buckets(access, oldest));
+        let is_tuned = self.setup.tuning.is_some() && asked.is_none();
+        let tuned = if is_tuned { self.lowest_of_buckets(access, oldest) } else { None };
         if !self.setup.changes_replicas() {
             return asked.unwrap_or(access.of(self.setup.quorum).min(tuned.unwrap_or(u8::MAX)));
         }

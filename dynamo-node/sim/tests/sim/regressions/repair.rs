@@ -105,7 +105,8 @@ fn a_purged_tombstone_does_not_return_from_a_distant_zone() {
 #[test]
 fn a_tombstone_outlasts_an_older_hint() {
     let returns = |t: &mut Cluster| {
-        let ([first, _, absent], fallback) = (owners(t), t.others(KEY)[0]);
+        let [first, _, absent] = owners(t);
+        let fallback = t.others(KEY)[0];
         t.node(absent).stop();
         t.advance(8_000);
         let context = t.node(first).put(KEY, "milk").context;

@@ -26,7 +26,8 @@ fn a_write_that_no_reader_was_shown_gets_its_second_round() {
         // Under protocol 3 every owner coordinates its own puts, as it does across sites under later ones.
         let mut t = Cluster::with_mutant(Setup { protocol: Protocol::numbered(3), ..Setup::of(3) }, mutant);
         t.bucket = LWW;
-        let ([stale, current, _], now_us) = (owners(&t), (EPOCH_MS + t.now_ms()) * 1_000);
+        let [stale, current, _] = owners(&t);
+        let now_us = (EPOCH_MS + t.now_ms()) * 1_000;
         let set = |t: &mut Cluster, node, value, id, stamping| {
             let options = RequestOptions { id: Some(RequestId(id)), stamping, ..RequestOptions::default() };
             let call = t.node(node).begin_write(KEY, Some(value), options);
@@ -64,7 +65,8 @@ fn a_write_that_no_reader_was_shown_gets_its_second_round() {
 fn an_update_does_not_cancel_the_second_round_of_a_write_that_it_did_not_read() {
     let t = &mut Cluster::with_setup(Setup { protocol: Protocol::numbered(3), ..Setup::of(3) });
     t.bucket = LWW;
-    let ([stale, current, _], now_us) = (owners(t), (EPOCH_MS + t.now_ms()) * 1_000);
+    let [stale, current, _] = owners(t);
+    let now_us = (EPOCH_MS + t.now_ms()) * 1_000;
     let set = |t: &mut Cluster, node, value, id, stamping| {
         let options = RequestOptions { id: Some(RequestId(id)), stamping, ..RequestOptions::default() };
         let call = t.node(node).begin_write(KEY, Some(value), options);

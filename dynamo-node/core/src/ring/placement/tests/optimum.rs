@@ -47,7 +47,10 @@ impl Network {
             changed = false;
             for node in 0..self.from.len() {
                 let so_far = best[node].0;
-                for &edge in self.from[node].iter().filter(|_| so_far < i64::MAX) {
+                if so_far == i64::MAX {
+                    continue;
+                }
+                for &edge in &self.from[node] {
                     let Edge { to, capacity, cost } = self.edges[edge];
                     if capacity > 0 && so_far + cost < best[to].0 {
                         best[to] = (so_far + cost, edge);
@@ -75,7 +78,8 @@ pub(super) fn fewest_moves(
     quotas: &BTreeMap<NodeId, u32>,
 ) -> Option<u32> {
     let zones: BTreeSet<&Name> = members.iter().map(|member| &member.zone).collect();
-    let (n, most) = (i64::from(n), i64::from(zone_max(members, n)));
+    let most = i64::from(zone_max(members, n));
+    let n = i64::from(n);
     let zone_count = i64::try_from(zones.len()).unwrap();
     let mut network = Network::default();
     let source = network.node();
