@@ -92,7 +92,7 @@ impl FirstRound {
         let rival = self.outranked_by.max(local_rival)?;
         let Some(mut write) = self.write else { return Some(SecondRound::BySender(rival)) };
         write.stamp = Some(rival.next_write(id));
-        (is_traced || cx.cluster_time.0.abs_diff(sent_ms) < NOT_YET_RETRIED_MS)
-            .then_some(SecondRound::Here(write))
+        let may_be_duplicate = !is_traced && cx.cluster_time.0.abs_diff(sent_ms) >= NOT_YET_RETRIED_MS;
+        if may_be_duplicate { None } else { Some(SecondRound::Here(write)) }
     }
 }

@@ -112,8 +112,8 @@ impl Get {
         asked: client::Get,
         is_poll: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let own = Overrides { r: asked.r, strict: asked.strict, ..Overrides::default() };
-        let settings = Settings::of(view.state(), asked.bucket, own)?;
+        let overrides = Overrides { r: asked.r, strict: asked.strict, ..Overrides::default() };
+        let settings = Settings::of(view.state(), asked.bucket, overrides)?;
         let mut get = Self::new(cx, view, params, Row::new(asked.bucket, asked.key), settings);
         get.is_poll = is_poll;
         get.ask(cx, view, op)?;
@@ -450,12 +450,13 @@ impl Get {
         let owners = || self.list.readers.iter().copied();
         let counted = owners().filter(|&owner| self.tally.has_counted(owner)).count();
         let is_awaited = |owner| self.tally.awaits(owner) && view.members.may_answer_soon(cx, owner);
-        if self.caller.is_none() || counted >= usize::from(self.tally.needed()) || !owners().any(is_awaited) {
+        let has_owner_quorum = counted >= usize::from(self.tally.needed());
+        if self.caller.is_none() || has_owner_quorum || !owners().any(is_awaited) {
             return None;
         }
         let wait_ms = cx.config.reroute_after_ms + self.measured_delay_ms(view);
-        Some(self.stopwatch.began.plus_ms(wait_ms).min(self.deadline))
-            .filter(|&until| cx.now.monotonic < until)
+        let until = self.stopwatch.began.plus_ms(wait_ms).min(self.deadline);
+        (cx.now.monotonic < until).then_some(until)
     }
 
     /// Sets how long to wait for late responses. A traced get never waits past its deadline.
@@ -465,7 +466,9 @@ impl Get {
     }
 
     fn respond(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
-        if let Some(caller) = self.caller.take().filter(|&caller| caller != Caller::Round) {
+        if let Some(caller) = self.caller.take()
+            && caller != Caller::Round
+        {
             let bytes = self.merged.as_ref().map_or(0, |record| record.value_bytes());
             self.stopwatch.answered(cx, &self.row, bytes, result.as_ref());
             self.log.answer(cx, view, caller, result);

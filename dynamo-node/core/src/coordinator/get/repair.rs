@@ -78,7 +78,9 @@ impl Get {
         let me = cx.me.node;
         let is_corrupt = self.unreadable.contains(&me);
         if !self.is_for_repair {
-            cx.corrupt_rows.extend(is_corrupt.then(|| self.row.clone()));
+            if is_corrupt {
+                cx.corrupt_rows.push(self.row.clone());
+            }
             return;
         }
         // A peer's read error may be transient, so its row could still be a source.
@@ -118,19 +120,20 @@ impl Get {
         for &owner in &self.list.readers {
             let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest)
                 && !self.may_be_in_flight(cx, view, &merged, owner);
-            let refills = self.unreadable.contains(&owner) && self.has_all_writes(view);
+            let is_restorable = self.unreadable.contains(&owner) && self.has_all_writes(view);
             // This node may have dropped the partition during the read. A record stored now would never be
             // cleaned up, and would reappear if the partition returned.
             let is_dropped = owner == me && !view.is_holder(&self.row, me);
-            if is_dropped || !(is_stale || refills) {
+            if is_dropped || !(is_stale || is_restorable) {
                 continue;
             }
             // An owner that fails to merge into its corrupt row starts a read of its own.
-            let is_corrupt = refills;
-            let refills = refills
+            let refills = is_restorable
                 && (!view.state().has_consensus() || (owner == me && self.has_all_votes(view, &merged)));
-            if owner == me && is_corrupt && !refills {
-                cx.corrupt_rows.extend((!self.is_for_repair).then(|| self.row.clone()));
+            if owner == me && is_restorable && !refills {
+                if !self.is_for_repair {
+                    cx.corrupt_rows.push(self.row.clone());
+                }
                 continue;
             }
             cx.counters.read_repairs += 1;
@@ -144,13 +147,16 @@ impl Get {
                 };
                 cx.update_row(view.synced(self.row.clone(), kind), Pending::Ignored);
             } else {
-                let row = self.row.clone();
-                let record = Arc::clone(&merged);
-                let durability = Durability::Synced;
-                let epoch = self.list.epoch;
-                let fallback_for = None;
-                let replicate =
-                    Replicate { op, row, epoch, record, fallback_for, durability, refills, purge_epoch };
+                let replicate = Replicate {
+                    op,
+                    row: self.row.clone(),
+                    epoch: self.list.epoch,
+                    record: Arc::clone(&merged),
+                    fallback_for: None,
+                    durability: Durability::Synced,
+                    refills,
+                    purge_epoch,
+                };
                 cx.send(owner, Body::Replicate(replicate));
             }
         }

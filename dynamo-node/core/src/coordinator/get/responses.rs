@@ -52,7 +52,7 @@ impl Get {
             self.answered(cx, view, from, &held, hash, validity);
             return false;
         }
-        let least = self.purge_epoch.unwrap_or(purge_epoch);
+        let oldest_epoch = self.purge_epoch.unwrap_or(purge_epoch);
         self.newest_epoch = self.newest_epoch.max(purge_epoch);
         if purge_epoch + 1 < self.newest_epoch {
             cx.counters.outdated_records += 1;
@@ -63,9 +63,9 @@ impl Get {
             self.log.answered(cx.now, view, from, &traced_read);
             return false;
         }
-        self.purge_epoch = Some(least.min(purge_epoch));
+        self.purge_epoch = Some(oldest_epoch.min(purge_epoch));
         self.answered(cx, view, from, &held, hash, validity);
-        least + 1 < self.newest_epoch
+        oldest_epoch + 1 < self.newest_epoch
     }
 
     fn answered(

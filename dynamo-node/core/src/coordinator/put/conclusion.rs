@@ -116,9 +116,10 @@ impl Put {
     }
 
     fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {
-        let (Phase::Replicating(replication), Response::Due(_)) = (&self.phase, &self.response) else {
+        if !self.response.is_due() {
             return None;
-        };
+        }
+        let replication = self.phase.replication()?;
         match std::mem::take(&mut self.round) {
             Round::First(round) => round.end(cx, &replication.record, self.log.is_enabled()),
             round => {
@@ -133,20 +134,22 @@ impl Put {
         let hint_at = if is_covered { None } else { Some(self.hint_at) };
         let replication = self.phase.replication();
         let reroute_at = self.response.is_due().then_some(self.reroute_at);
-        let resend_at = self.response.caller().and(replication).map(|replication| replication.resend.at);
+        let resend_at = match replication {
+            Some(replication) if self.response.is_due() => Some(replication.resend.at),
+            _ => None,
+        };
         let retry_at = replication.and_then(|replication| replication.retry_at);
-        let ahead = [reroute_at, resend_at, hint_at, retry_at, Some(self.deadline)];
-        let ahead = ahead.into_iter().flatten().filter(|&wake| wake > now);
+        let timers = [reroute_at, resend_at, hint_at, retry_at, Some(self.deadline)];
+        let ahead = timers.into_iter().flatten().filter(|&wake| wake > now);
         // All timers are in the past only if the last wake-up left work undone, so retry shortly.
         ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))
     }
 
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let (Phase::Replicating(Replication { record, .. }), Response::Due(_)) =
-            (&self.phase, &self.response)
-        else {
+        if !self.response.is_due() {
             return;
-        };
+        }
+        let Phase::Replicating(Replication { record, .. }) = &self.phase else { return };
         // Count the siblings that a reader would see.
         let live = || record.siblings.values().filter(|sibling| !sibling.is_expired(self.reads_at));
         let is_alone = live().count() == 1

@@ -54,14 +54,18 @@ pub(super) struct Put {
     partition: PartitionId,
     settings: Settings,
     stamping: Stamping,
+    /// Whether this node is an owner. Otherwise it coordinates as a fallback.
     as_owner: bool,
     spread: Spread,
     value_bytes: usize,
     stopwatch: Stopwatch,
     log: TraceLog,
+    /// When an owner that has not acknowledged is late, so that a fallback gets the record too.
     reroute_at: Instant,
+    /// When this node stores hints for the owners that still lack the write.
     hint_at: Instant,
     deadline: Instant,
+    /// The time by which the response judges whether a sibling has expired.
     reads_at: Timestamp,
 }
 
@@ -126,7 +130,8 @@ impl Put {
             cx.config.hint_after_ms + view.members.measured_delay_ms(spread.list.all_holders()) + transfer_ms;
         // Over a far link it needs several round trips to open the congestion window.
         let is_far = view.members.allowance_ms(holders) > 0;
-        let reroute_after_ms = cx.config.reroute_after_ms + delay_ms + if is_far { transfer_ms } else { 0 };
+        let slow_start_ms = if is_far { transfer_ms } else { 0 };
+        let reroute_after_ms = cx.config.reroute_after_ms + delay_ms + slow_start_ms;
         let partition = view.partition_of(&row);
         Box::new(Self {
             phase: Phase::Storing,
@@ -155,9 +160,8 @@ impl Put {
         let list = view.preference_list(&self.row);
         let as_owner = list.readers.contains(&cx.me.node);
         let round = std::mem::replace(&mut self.round, Round::Second);
-        let (Round::Outranked(write), Ok(spread)) =
-            (round, Spread::plan(cx, view, list, self.settings, None))
-        else {
+        let spread = Spread::plan(cx, view, list, self.settings, None);
+        let (Round::Outranked(write), Ok(spread)) = (round, spread) else {
             self.store_hints(cx, view);
             self.fail(cx, view, Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 });
             return (op, Step::Done);
@@ -221,12 +225,8 @@ impl Put {
         // The sender of a first round may never send the second.
         bounds.is_all_or_nothing =
             matches!(self.stamping, Stamping::At(_)) && view.state().is_ordered(self.row.bucket());
-        self.submit(
-            cx,
-            view,
-            op,
-            OpKind::Coordinate { write: Box::new(write), fresh, as_owner, absent, bounds },
-        );
+        let kind = OpKind::Coordinate { write: Box::new(write), fresh, as_owner, absent, bounds };
+        self.submit(cx, view, op, kind);
     }
 
     fn submit(&self, cx: &mut Context<'_>, view: View<'_>, op: OpId, kind: OpKind) {
@@ -243,18 +243,19 @@ impl Put {
         self.log.absent(cx.now, view, &self.spread.list.remote);
         self.log.asked(cx.now, cx.me.node, self.spread.own_hinted_owner());
         let absent: Vec<NodeId> = if self.as_owner {
-            let unseen = |&owner: &NodeId| {
+            let needs_hint = |&owner: &NodeId| {
                 self.spread.is_skipped(owner)
                     || (!view.members.is_up(owner) && !self.spread.has_fallback_for(owner))
             };
-            self.spread.uncovered().filter(unseen).collect()
+            self.spread.uncovered().filter(needs_hint).collect()
         } else {
             cx.counters.fallback_puts += 1;
             self.spread.own_hinted_owner().into_iter().collect()
         };
         cx.note_hints(absent.len());
         absent.iter().for_each(|&owner| self.spread.cover(owner));
-        (Actor::of(cx.me.node, cx.entropy.draw_u64()), self.as_owner, absent)
+        let fresh = Actor::of(cx.me.node, cx.entropy.draw_u64());
+        (fresh, self.as_owner, absent)
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
@@ -359,10 +360,10 @@ impl Put {
     fn on_reread(&mut self, cx: &mut Context<'_>, op: OpId, record: Option<Arc<Record>>, purge_epoch: u64) {
         let Some(replication) = self.phase.replication_mut() else { return };
         let targets = self.spread.take_misplaced();
-        let knows = |record: &Arc<Record>| {
+        let covers_write = |record: &Arc<Record>| {
             record.knows(self.request) || replication.minted.is_some_and(|dot| record.clock.contains(dot))
         };
-        if let Some(record) = record.filter(knows) {
+        if let Some(record) = record.filter(covers_write) {
             replication.record = record;
             replication.purge_epoch = purge_epoch;
             self.send(cx, op, targets);
@@ -439,7 +440,8 @@ impl Put {
     /// Sends the record to more nodes if an owner has failed or is late.
     fn reroute(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.phase.is_replicating() {
-            let more = self.spread.more_targets(view, cx.now.monotonic >= self.reroute_at);
+            let is_late = cx.now.monotonic >= self.reroute_at;
+            let more = self.spread.more_targets(view, is_late);
             self.send(cx, op, more);
         }
     }
