@@ -129,7 +129,7 @@ impl App {
     /// The nodes and data to poll next.
     pub fn poll_targets(&self) -> PollTargets<'_> {
         let pane = self.ui.pane;
-        let detail = self.ui.node.as_ref().filter(|_| pane == Pane::NodeDetail);
+        let detail = if pane == Pane::NodeDetail { self.ui.node.as_ref() } else { None };
         PollTargets {
             collector: &self.state.latest,
             focus: Focus {

@@ -101,9 +101,10 @@ impl Batch {
     /// Whether a responsive member has no samples yet because it has just started. False if no node responds,
     /// since waiting would not help.
     fn is_warming_up(&self) -> bool {
-        let Some(map) = self.app.state.latest.map.as_ref().filter(|_| self.written == 0) else {
+        if self.written != 0 {
             return false;
-        };
+        }
+        let Some(map) = self.app.state.latest.map.as_ref() else { return false };
         let state = &self.app.state;
         let mut answering =
             state.sources.iter().filter(|(at, _)| state.latest.source(**at).error().is_none());
@@ -227,7 +228,9 @@ impl Batch {
         let mut due = Instant::now();
         let delay_ms = u64::try_from(self.app.settings.delay.as_millis()).unwrap_or(u64::MAX).max(1);
         let mut until_ms = self.next_ms().unwrap_or(0).saturating_add(POLL_WINDOW_MS);
-        while let Some(next_ms) = self.next_ms().filter(|_| !self.is_finished()) {
+        while let Some(next_ms) = self.next_ms()
+            && !self.is_finished()
+        {
             let delays = next_ms.saturating_sub(until_ms).div_ceil(delay_ms).max(1);
             until_ms = until_ms.saturating_add(delays.saturating_mul(delay_ms));
             if let Some(pace) = pace {

@@ -52,7 +52,9 @@ impl Player {
     /// Seeks forward to a Unix time, making all earlier responses due. A target within a gap moves to the
     /// next poll. A target in the past is ignored.
     pub fn seek(&mut self, to_ms: u64) {
-        if let Some(next_ms) = self.replay.next_ms().filter(|_| to_ms > self.now_ms()) {
+        if let Some(next_ms) = self.replay.next_ms()
+            && to_ms > self.now_ms()
+        {
             let to_ms = if next_ms > to_ms { next_ms.saturating_add(PRELOAD_MS) } else { to_ms };
             self.began_ms = to_ms.max(self.due_ms());
             self.started = Instant::now();

@@ -242,8 +242,11 @@ fn check_notices(notices: &[String]) -> Result<(), Fatal> {
 
 /// Shell completions for `--profile`.
 fn profiles(wanted: &CompletionContext<'_>) -> Option<Vec<Candidate>> {
+    if wanted.argument != "profile" {
+        return None;
+    }
     let file = wanted.given("config").map(std::path::PathBuf::from);
-    let profiles = Profiles::load(file.as_deref()).ok().filter(|_| wanted.argument == "profile")?;
+    let profiles = Profiles::load(file.as_deref()).ok()?;
     Some(
         profiles
             .iter()

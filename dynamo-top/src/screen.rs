@@ -69,7 +69,8 @@ impl Dashboard {
                     let is_awaited = response.versions.is_some();
                     self.ingest(response);
                     if is_awaited || (due.is_some() && self.input.is_settled()) {
-                        (due, drawn) = (None, self.draw(screen)?);
+                        due = None;
+                        drawn = self.draw(screen)?;
                     }
                 }
                 input = terminal_events.recv() => {
@@ -89,7 +90,10 @@ impl Dashboard {
                     self.tick(&mut meter);
                 }
                 _ = draws.tick() => due = Some(Instant::now() + RESPONSE_WAIT),
-                () = until(due) => (drawn, due) = (self.draw(screen)?, self.catch_up_deadline()),
+                () = until(due) => {
+                    drawn = self.draw(screen)?;
+                    due = self.catch_up_deadline();
+                }
                 interruption = signals.next() => {
                     match interruption {
                         SignalEvent::Terminate => return Ok(()),

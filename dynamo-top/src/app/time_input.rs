@@ -25,7 +25,8 @@ impl TimeBounds {
     /// latest within the bounds, then the next future one if allowed, then the latest past one.
     fn resolve(self, candidates: &[u64]) -> Option<u64> {
         let past = candidates.iter().rev().find(|at_ms| **at_ms <= self.newest_ms);
-        let next = candidates.iter().find(|at_ms| **at_ms > self.newest_ms).filter(|_| self.allows_future);
+        let next =
+            if self.allows_future { candidates.iter().find(|at_ms| **at_ms > self.newest_ms) } else { None };
         past.filter(|at_ms| **at_ms >= self.oldest_ms).or(next).or(past).copied()
     }
 }
@@ -38,7 +39,9 @@ pub fn parse(text: &str, bounds: TimeBounds, zone: &TimeZone) -> Option<u64> {
         return millis(instant);
     }
     // `10:42:07` also parses as a duration, but means a time of day.
-    if let Some(ago) = text.parse::<SignedDuration>().ok().filter(|_| !text.contains(':')) {
+    if let Ok(ago) = text.parse::<SignedDuration>()
+        && !text.contains(':')
+    {
         return bounds.newest_ms.checked_sub(u64::try_from(ago.unsigned_abs().as_millis()).ok()?);
     }
     let at = |time: DateTime| millis(time.to_zoned(zone.clone()).ok()?.timestamp());

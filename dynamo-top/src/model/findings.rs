@@ -52,11 +52,11 @@ impl FindingRow {
             node: finding.node.clone(),
             zones: finding.zones.clone(),
             command: format!("{ctl} {}", finding.command),
-            steps: commands
-                .iter()
-                .filter(|_| !finding.is_past() && !finding.is_symptom)
-                .map(|step| step.prompted(ctl))
-                .collect(),
+            steps: if finding.is_past() || finding.is_symptom {
+                Vec::new()
+            } else {
+                commands.iter().map(|step| step.prompted(ctl)).collect()
+            },
             line: commands.iter().map(from_here).collect::<Vec<_>>().join(" && "),
             details: finding.evidence.iter().cloned().chain(advice).collect(),
             symptom: finding.is_symptom,

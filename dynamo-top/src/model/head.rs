@@ -74,7 +74,8 @@ impl Headline {
         let viewed = scene.cluster.as_ref();
         let mut operations = viewed.iter().flat_map(|view| &view.operations);
         let running = operations.find(|operation| operation.state == OperationState::Running);
-        let metadata = map.filter(|_| scene.app.clock.mode() == Mode::Live).map(|map| map.version);
+        let is_live = scene.app.clock.mode() == Mode::Live;
+        let metadata = if is_live { map.map(|map| map.version) } else { None };
         Self {
             profile: scene.app.settings.profile.clone(),
             cluster: map.map(|map| map.name.to_string()),

@@ -102,7 +102,9 @@ impl Latency {
         let baseline = scene.app.baseline.as_ref().map(|baseline| baseline.percentiles_us(kind));
         let objective_us = scene.app.settings.objective_us;
         #[expect(clippy::cast_precision_loss, reason = "shares and times")]
-        let (limit_us, count) = (objective_us as f64, window.count() as f64);
+        let limit_us = objective_us as f64;
+        #[expect(clippy::cast_precision_loss, reason = "shares and times")]
+        let count = window.count() as f64;
         let needed = all.extent_us().map(|(low, high)| {
             let top = if limit_us <= OBJECTIVE_IN_VIEW_US { high.max(limit_us) } else { high };
             Scale::over(low.min(limit_us), top)

@@ -144,7 +144,7 @@ fn comparisons(scene: &Scene<'_>) -> Vec<RepairRow> {
             let state = scene.moment.state_of(node)?;
             // Repair status has no history, so it applies only to the live view.
             let repair = scene.app.state.latest.source(*address).last_repair();
-            let repair = repair.filter(|_| scene.app.clock.mode() == Mode::Live);
+            let repair = if scene.app.clock.mode() == Mode::Live { repair } else { None };
             let rounds = repair.map(|repair| &repair.rounds);
             Some(RepairRow {
                 node: scene.name(node),

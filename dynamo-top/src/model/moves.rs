@@ -186,7 +186,10 @@ impl OperationRow {
             handed_over: operation.handed_over,
             settled: operation.settled,
             done_share: if is_over { 1.0 } else { done_share },
-            left_ms: measured.filter(|_| !is_over).map_or(left_ms, |activity| activity.time_left_ms),
+            left_ms: match measured {
+                Some(activity) if !is_over => activity.time_left_ms,
+                _ => left_ms,
+            },
             stalled: operation.stalled.clone(),
         }
     }

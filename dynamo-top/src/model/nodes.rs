@@ -246,7 +246,8 @@ impl NodeRow {
         let freshness = Freshness::of_age(age_ms);
         let is_cut_off = source.node.is_some_and(|node| scene.is_cut_off(node));
         let is_down = source.node.is_some_and(|node| scene.is_diagnosed_down(node));
-        let sample = sample.filter(|_| !is_down);
+        let is_live = freshness == Freshness::Live;
+        let sample = if is_down { None } else { sample };
         let shown = if is_down || is_cut_off { Freshness::Down } else { freshness };
         let mut row = Self {
             name: source.node.map_or_else(|| address.to_string(), |node| scene.name(node)),
@@ -257,8 +258,8 @@ impl NodeRow {
             freshness: (age_ms.is_some() || is_known_down(scene, source, latest)).then_some(shown),
             is_cut_off,
             is_slow: source.node.is_some_and(|node| scene.is_diagnosed_slow(node)),
-            silent_ms: age_ms.filter(|_| freshness != Freshness::Live),
-            trouble: latest.error().filter(|_| freshness != Freshness::Live).map(str::to_owned),
+            silent_ms: if is_live { None } else { age_ms },
+            trouble: if is_live { None } else { latest.error().map(str::to_owned) },
             ..Self::default()
         };
         row.state = state(&row, view, sample, latest);
@@ -284,7 +285,9 @@ impl NodeRow {
             // They overlap. Only the former has invalid commands, and only the latter has refusals for lack of a quorum.
             row.failures_per_s = Some(rejected.max(failed));
         }
-        row.uptime_ms = scene.status(address).filter(|_| sample.is_some()).map(|status| status.uptime_ms);
+        if sample.is_some() {
+            row.uptime_ms = scene.status(address).map(|status| status.uptime_ms);
+        }
         row.program = latest.last_status().map(|status| status.whoami.program.clone());
         let baseline = scene.app.baseline.as_ref().and_then(|baseline| baseline.node(&row.name));
         (row.baseline_ops_per_s, row.baseline_write_p99_us) = baseline.unwrap_or_default();

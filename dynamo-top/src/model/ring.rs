@@ -331,7 +331,10 @@ pub(super) fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<
 /// The mark of each partition. Empty if ownership is unknown or no node has responded.
 pub(super) fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
-    let Some(map) = scene.app.state.latest.map.as_ref().filter(|_| is_known) else { return Vec::new() };
+    if !is_known {
+        return Vec::new();
+    }
+    let Some(map) = scene.app.state.latest.map.as_ref() else { return Vec::new() };
     let joining =
         scene.cluster.iter().flat_map(|view| &view.nodes).filter(|node| node.status == Status::Joining);
     let quorums = Quorums::new(map.quorum, map.members.len().saturating_sub(joining.count()));
@@ -442,8 +445,12 @@ fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
 fn command(bucket: Option<&Bucket>, key: &telemetry::HotKey) -> String {
     // Telemetry truncates long keys.
     let is_complete = u32::try_from(key.key.len()).is_ok_and(|bytes| bytes == key.key_bytes);
-    let Some(bucket) = bucket.filter(|_| is_complete) else { return "ring show".to_owned() };
-    format!("ring owners {}", text::key_arguments(bucket.name.as_str(), &key.key))
+    match bucket {
+        Some(bucket) if is_complete => {
+            format!("ring owners {}", text::key_arguments(bucket.name.as_str(), &key.key))
+        }
+        _ => "ring show".to_owned(),
+    }
 }
 
 #[cfg(test)]

@@ -216,7 +216,7 @@ impl<'a> Scene<'a> {
     /// The owners of a partition at the displayed time, falling back to the current owners.
     pub fn owners(&self, partition: PartitionId) -> &[NodeId] {
         let position = partition.0 as usize;
-        let ring = self.ring.as_ref().filter(|_| self.app.clock.mode() == Mode::Frozen);
+        let ring = if self.app.clock.mode() == Mode::Frozen { self.ring.as_ref() } else { None };
         let then =
             ring.and_then(|ring| ring.partitions.get(position)).map(|partition| partition.owners.as_slice());
         let map = self.app.state.latest.map.as_ref();
@@ -225,7 +225,10 @@ impl<'a> Scene<'a> {
 
     /// A node's status, in the live view only. History holds only samples.
     pub fn status(&self, address: SocketAddr) -> Option<&NodeReport> {
-        self.app.state.latest.source(address).last_status().filter(|_| self.app.clock.mode() == Mode::Live)
+        if self.app.clock.mode() != Mode::Live {
+            return None;
+        }
+        self.app.state.latest.source(address).last_status()
     }
 
     /// The last outcomes of a node's own requests. Releases before 0.7 report none.

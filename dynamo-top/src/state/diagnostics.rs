@@ -43,8 +43,11 @@ impl Diagnostics {
 
     /// The current findings, or `None` until all members have responded or failed.
     pub fn current(&self, latest: &Collector) -> Option<&[Diagnosis]> {
-        self.diagnose(latest)
-            .or_else(|| self.at(u64::MAX).filter(|_| self.last_seen_ms < self.diagnosed_ms + FINDINGS_TTL_MS))
+        self.diagnose(latest).or_else(|| {
+            let last = self.at(u64::MAX)?;
+            let is_recent = self.last_seen_ms < self.diagnosed_ms + FINDINGS_TTL_MS;
+            is_recent.then_some(last)
+        })
     }
 
     /// The findings at a past time, or `None` if no checks had run.

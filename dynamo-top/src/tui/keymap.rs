@@ -97,10 +97,13 @@ impl Keymap {
         let is_free = |binding: &&Binding| {
             !self.bindings.iter().any(|other| other.context == context && other.chord == binding.chord)
         };
+        if context == Context::Global {
+            return here.map(|binding| binding.chord).collect();
+        }
         let global = self.bindings.iter().filter(|binding| {
             binding.context == Context::Global && binding.action == action && is_free(binding)
         });
-        here.chain(global.filter(|_| context != Context::Global)).map(|binding| binding.chord).collect()
+        here.chain(global).map(|binding| binding.chord).collect()
     }
 
     /// The footer hints and their click actions. The other main views are first, and help is last.

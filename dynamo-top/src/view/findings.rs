@@ -104,11 +104,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     }
     let selected = canvas.ui.line;
     let paragraph = |(position, finding): (usize, &FindingRow)| -> Vec<StyledText> {
-        let details = finding
-            .details
-            .iter()
-            .filter(|_| position == selected)
-            .flat_map(|line| wrapped("     ", line, area.width, Role::Dim));
+        let details = if position == selected { finding.details.as_slice() } else { &[] };
+        let details = details.iter().flat_map(|line| wrapped("     ", line, area.width, Role::Dim));
         headline(finding, area.width).into_iter().chain(steps(finding, area.width)).chain(details).collect()
     };
     let paragraphs: Vec<Vec<StyledText>> =

@@ -104,7 +104,10 @@ fn draw_legend(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Rect {
     let mut x = 1;
     for ((sign, meaning), role) in entries {
         let fits = x + 2 + width(meaning) <= line.width;
-        let meaning = meaning.split_once(" (").filter(|_| !fits).map_or(meaning, |(short, _)| short);
+        let meaning = match meaning.split_once(" (") {
+            Some((short, _)) if !fits => short,
+            _ => meaning,
+        };
         x = put(canvas.buf, line, (x, 0), &sign.to_string(), canvas.skin.style(role));
         x = put(canvas.buf, line, (x, 0), &format!(" {meaning}  "), canvas.skin.style(Role::Dim));
     }
@@ -117,7 +120,10 @@ fn marker_role(kind: EntryKind) -> Role {
 
 /// Describes the cell under the cursor, if there is one.
 fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<String> {
-    let row = canvas.ui.row.filter(|_| canvas.ui.focused() == Pane::Latency)?;
+    if canvas.ui.focused() != Pane::Latency {
+        return None;
+    }
+    let row = canvas.ui.row?;
     let mut label = None;
     with_map(canvas, latency, |_, map| {
         let row = row.min(map.plan(area).rows.count().saturating_sub(1));
@@ -185,11 +191,8 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
     let marks: Vec<Mark> = markers.into_iter().filter_map(mark).collect();
     let ticks = ticks(canvas, &canvas.model.axis, unknown);
     let has_cursor = canvas.ui.focused() == Pane::Latency && canvas.ui.kind == latency.kind;
-    let cursor = canvas
-        .ui
-        .row
-        .filter(|_| has_cursor)
-        .map(|row| Cursor { column: columns.len().saturating_sub(1), row: Some(row) });
+    let row = if has_cursor { canvas.ui.row } else { None };
+    let cursor = row.map(|row| Cursor { column: columns.len().saturating_sub(1), row: Some(row) });
     let map = Heatmap {
         columns: &columns,
         objective_us: alert_line_us(latency),

@@ -123,7 +123,9 @@ fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow)
 
 fn transfer(transfer: &TransferRow) -> Vec<Cell> {
     #[expect(clippy::cast_precision_loss, reason = "a bar")]
-    let (done, all) = (transfer.bytes as f64, transfer.bytes_expected.max(transfer.bytes).max(1) as f64);
+    let done = transfer.bytes as f64;
+    #[expect(clippy::cast_precision_loss, reason = "a bar")]
+    let all = transfer.bytes_expected.max(transfer.bytes).max(1) as f64;
     let bar = Amounts { load: Some(done), fair: None, full: all };
     vec![
         Cell::text(transfer.partition.to_string()),

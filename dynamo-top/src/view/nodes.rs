@@ -210,7 +210,10 @@ fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 2
     if canvas.model.topology.zones.len() > 1 {
         zone.drop_order = 1;
     }
-    for (at, column) in columns.iter_mut().enumerate().filter(|_| canvas.ui.pane == Pane::Overview) {
+    if canvas.ui.pane != Pane::Overview {
+        return columns;
+    }
+    for (at, column) in columns.iter_mut().enumerate() {
         let is_empty =
             column.drop_order == u8::MAX || (column.title == "ZONE" && canvas.model.topology.zones.len() < 2);
         match (0..).zip(OVERVIEW_COLUMNS).find(|(_, title)| *title == column.title && !is_empty) {

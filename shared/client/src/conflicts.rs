@@ -219,7 +219,8 @@ mod tests {
         let conflicts: Vec<Conflict> = left.iter().take(query.limit as usize).map(of).collect();
         let is_last = conflicts.len() == left.len();
         let last = conflicts.last().map(|conflict| (BUCKET, conflict.key.clone()));
-        ConflictsPage { conflicts, next: last.filter(|_| !is_last), uncompared: 0 }
+        let next = if is_last { None } else { last };
+        ConflictsPage { conflicts, next, uncompared: 0 }
     }
 
     async fn observer(fixture: &Fixture) -> Observer {

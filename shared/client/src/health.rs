@@ -108,7 +108,10 @@ impl Quorums {
     /// The default quorum of a list. One that is short for lack of members keeps the cluster's.
     pub fn of(self, list: &[NodeId]) -> Quorum {
         let n = usize::from(self.cluster.n());
-        let len = u8::try_from(list.len()).ok().filter(|_| list.len() > n || self.members >= n);
+        if list.len() <= n && self.members < n {
+            return self.cluster;
+        }
+        let len = u8::try_from(list.len()).ok();
         len.and_then(|len| self.cluster.resized(len).ok()).unwrap_or(self.cluster)
     }
 

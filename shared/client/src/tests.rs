@@ -108,7 +108,8 @@ async fn failover_reuses_the_request_id() {
     put(&fixture.client().await, "cart").await.unwrap();
     let received = fixture.received();
     assert_eq!(nodes(&received), owners[..2]);
-    let ((_, first), (_, second)) = (&received[0], &received[1]);
+    let (_, first) = &received[0];
+    let (_, second) = &received[1];
     assert_eq!((first.id, first.sent_ms, &first.verb), (second.id, second.sent_ms, &second.verb));
     assert!(second.timeout_ms <= first.timeout_ms && first.timeout_ms < 30_000, "within the deadline");
 }

@@ -159,10 +159,10 @@ impl Topology {
 
     fn count(&self, member: &Observation<'_>, totals: &mut BTreeMap<(usize, usize), Totals>) {
         let index = |node| self.zone_of.get(&node).copied();
-        let Some(own) = index(member.node).filter(|_| member.state.is_some() || !member.links.is_empty())
-        else {
+        let Some(own) = index(member.node) else { return };
+        if member.state.is_none() && member.links.is_empty() {
             return;
-        };
+        }
         for (other, zone) in self.zones.iter().enumerate() {
             totals.entry((own, other)).or_default().pairs += zone.nodes.len();
         }
@@ -190,8 +190,10 @@ impl Topology {
         if let Some(zone) = self.zones.get_mut(to) {
             zone.hints = zone.hints.saturating_add(totals.hints);
         }
-        let ends = self.zones.get(from).zip(self.zones.get(to));
-        let Some((source, target)) = ends.filter(|_| from != to && totals.pairs > 0) else { return };
+        if from == to || totals.pairs == 0 {
+            return;
+        }
+        let Some((source, target)) = self.zones.get(from).zip(self.zones.get(to)) else { return };
         if let Some(us) = totals.base_rtt_us {
             let distance = self.distances_us.entry((from.min(to), from.max(to))).or_insert(us);
             *distance = us.min(*distance);
@@ -202,8 +204,8 @@ impl Topology {
             _ => LinkState::Down,
         };
         totals.rtts_us.sort_unstable();
-        let rtt_us =
-            totals.rtts_us.get(totals.rtts_us.len() / 2).copied().filter(|_| state != LinkState::Down);
+        let median_us = totals.rtts_us.get(totals.rtts_us.len() / 2).copied();
+        let rtt_us = if state == LinkState::Down { None } else { median_us };
         self.rtts_us.extend(rtt_us.map(|us| ((from, to), us)));
         self.links.push(ZoneLink {
             from: source.name.clone(),

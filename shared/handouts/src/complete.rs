@@ -179,8 +179,9 @@ impl<'a> ParseState<'a> {
         let shown = || self.command.get_subcommands().filter(|child| !child.is_hide_set());
         let with_aliases = !shown().any(|child| child.get_name().starts_with(partial));
         let candidates = shown().flat_map(|child| {
-            let aliases = child.get_visible_aliases().filter(|_| with_aliases);
-            aliases.chain([child.get_name()]).map(|name| Candidate::new(name, summary(child.get_about())))
+            let aliases = if with_aliases { child.get_visible_aliases().collect() } else { Vec::new() };
+            let names = aliases.into_iter().chain([child.get_name()]);
+            names.map(|name| Candidate::new(name, summary(child.get_about())))
         });
         candidates.collect()
     }
@@ -215,7 +216,7 @@ impl<'a> ParseState<'a> {
         let value_name = value_name.first().map_or("", |name| name.as_str());
         let (value_name, is_list) =
             value_name.strip_suffix(",...").map_or((value_name, false), |one| (one, true));
-        let comma = partial.rfind(',').filter(|_| is_list);
+        let comma = if is_list { partial.rfind(',') } else { None };
         let (listed, partial) = partial.split_at(comma.map_or(0, |comma| comma + 1));
         let prefix = format!("{prefix}{listed}");
         let mut value_name = value_name.split('|');

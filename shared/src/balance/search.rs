@@ -100,8 +100,8 @@ impl Search<'_, '_> {
     fn try_chain(&mut self, first: Candidate, measure: Measure, gain_min: f64, moves_max: u32) -> bool {
         let mut chain = Vec::new();
         let mut next = Some(first);
-        while let Some(Candidate { step, gain, .. }) =
-            next.filter(|_| chain.len() + 1 < self.kind.chain_max())
+        while let Some(Candidate { step, gain, .. }) = next
+            && chain.len() + 1 < self.kind.chain_max()
         {
             self.model.apply(step);
             chain.push(step);

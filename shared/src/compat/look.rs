@@ -119,7 +119,8 @@ pub fn split_query(protocol: Protocol, query: &Query) -> Option<(Look, Option<Qu
         }) if reassignments.is_empty() => (Look::Plan { changes: changes.clone() }, None),
         query => (Look::common_from(query.clone())?, None),
     };
-    Some((look, rest.filter(|_| protocol.supports(Feature::ControlRequests))))
+    let rest = if protocol.supports(Feature::ControlRequests) { rest } else { None };
+    Some((look, rest))
 }
 
 /// Combines the responses to the requests of [`split_query`].

@@ -141,8 +141,10 @@ impl Version {
     /// The version of these unexpired siblings, in the order of [`Got::siblings`].
     pub fn of_siblings(siblings: &[Sibling]) -> Self {
         let has_value = siblings.iter().any(|sibling| sibling.value.is_some());
-        let dots = siblings.iter().map(|sibling| [sibling.dot.actor, sibling.dot.counter]);
-        Self::of_dots(dots.filter(|_| has_value))
+        if !has_value {
+            return Self::of_dots([]);
+        }
+        Self::of_dots(siblings.iter().map(|sibling| [sibling.dot.actor, sibling.dot.counter]))
     }
 
     /// The version of siblings with these actors and counters, at least one of which has a value.
@@ -186,7 +188,10 @@ impl FromStr for Version {
     fn from_str(text: &str) -> Result<Self, InvalidVersion> {
         let digits = text.trim_matches('"');
         let is_valid = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-        u128::from_str_radix(digits, 16).ok().filter(|_| is_valid).map(Self).ok_or(InvalidVersion)
+        if !is_valid {
+            return Err(InvalidVersion);
+        }
+        u128::from_str_radix(digits, 16).map(Self).map_err(|_| InvalidVersion)
     }
 }
 

@@ -26,7 +26,7 @@ fn conflict(key: &[u8], siblings: u32) -> Conflict {
 }
 
 fn page(app: &mut App, node: u64, conflicts: &[Conflict], has_more: bool) {
-    let next = conflicts.last().filter(|_| has_more).map(|last| (last.bucket, last.key.clone()));
+    let next = if has_more { conflicts.last().map(|last| (last.bucket, last.key.clone())) } else { None };
     let page = ConflictsPage { conflicts: conflicts.to_vec(), next, uncompared: 0 };
     replay(app, &Response::new(app.state.now_ms, address(node), Ok(vec![Report::Conflicts(page.into())])));
 }

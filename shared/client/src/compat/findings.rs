@@ -117,7 +117,10 @@ impl Default for Thresholds {
 
 impl Thresholds {
     pub fn get(&self, name: &str) -> Option<u64> {
-        Criteria::from(self).get(name).filter(|_| KNOBS.iter().any(|knob| knob.name == name))
+        if !KNOBS.iter().any(|knob| knob.name == name) {
+            return None;
+        }
+        Criteria::from(self).get(name)
     }
 
     #[must_use]

@@ -35,7 +35,9 @@ impl Deployment {
             let candidates =
                 paths.filter(|path| path.extension().is_some_and(|extension| extension == "toml"));
             let mut found = candidates.filter_map(|path| Self::read(&path));
-            found.next().filter(|_| found.next().is_none())
+            let first = found.next()?;
+            let is_ambiguous = found.next().is_some();
+            if is_ambiguous { None } else { Some(first) }
         })
     }
 

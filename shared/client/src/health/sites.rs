@@ -15,7 +15,10 @@ pub struct Sites(BTreeMap<NodeId, Name>);
 
 impl Sites {
     pub(crate) fn new<'a>(local_quorums: bool, zones: impl Iterator<Item = (NodeId, &'a Name)>) -> Self {
-        let sites = Self(zones.filter(|_| local_quorums).map(|(node, zone)| (node, zone.clone())).collect());
+        if !local_quorums {
+            return Self::default();
+        }
+        let sites = Self(zones.map(|(node, zone)| (node, zone.clone())).collect());
         if sites.names().len() > 1 { sites } else { Self::default() }
     }
 

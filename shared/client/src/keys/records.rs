@@ -52,7 +52,9 @@ impl RecordCursor {
 
     /// The next records in token order; there may be none. An error leaves the position unchanged.
     pub async fn next_page(&mut self) -> Result<Vec<Record>, ClientError> {
-        if let Some(first) = self.next.filter(|_| self.fetched.is_empty()) {
+        if let Some(first) = self.next
+            && self.fetched.is_empty()
+        {
             self.scan.first = first;
             let page = self.fetch().await?;
             self.fetched = page.records.into();

@@ -202,7 +202,8 @@ impl Schedule {
             }
             slow.after = node.slow_cursor;
             node.is_slow_log_complete = focus.slow_log;
-            slow.limit = u32::try_from(SLOW_PER_ROUND.div_ceil(count)).ok().filter(|_| !focus.slow_log);
+            slow.limit =
+                if focus.slow_log { None } else { u32::try_from(SLOW_PER_ROUND.div_ceil(count)).ok() };
             let queries = [&[Query::SlowLog(slow), Query::Conditional], MEMBER_DETAILS].concat();
             self.request(address, Topic::MemberDetails, &queries);
         }

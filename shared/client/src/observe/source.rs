@@ -195,7 +195,8 @@ impl Source {
                 *answers = median.and_then(|median| Histogram::new(median).ok()).unwrap_or_default();
             }
             if self.machine.is_none() {
-                self.ahead_ms = clocks::ahead_ms(&sample, at_ms).filter(|_| sample.late_us < 1_000_000);
+                let is_punctual = sample.late_us < 1_000_000;
+                self.ahead_ms = if is_punctual { clocks::ahead_ms(&sample, at_ms) } else { None };
             }
             if sample.sequence == page.newest {
                 self.correction_ms = clock::sample_correction_ms(self.correction_ms, at_ms, &sample);
@@ -223,7 +224,9 @@ impl Source {
         let state = newest.and_then(|sample| sample.state.as_ref());
         let is_sample_newer = status
             .map_or(self.machine.is_none(), |(at_ms, _)| self.sampled_ms > Some(at_ms + STATUS_STALE_MS));
-        let at_ms = if let Some(state) = state.filter(|_| is_sample_newer) {
+        let at_ms = if let Some(state) = state
+            && is_sample_newer
+        {
             report.uptime_ms = uptime_ms;
             apply_state(&mut report, state, others);
             self.sampled_ms?

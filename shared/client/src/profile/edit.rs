@@ -14,7 +14,9 @@ pub(super) fn apply_changes(text: &str, before: &Contents, after: &Contents) -> 
     let is_gone = before.current.is_some() && after.current.is_none();
     let mut document: DocumentMut =
         if is_gone { remove_line(text, "current")?.parse()? } else { text.parse()? };
-    if let Some(name) = after.current.as_ref().filter(|_| before.current != after.current) {
+    if let Some(name) = after.current.as_ref()
+        && before.current != after.current
+    {
         set(document.as_table_mut(), "current", name.as_str().into());
     }
     if before.profile == after.profile {

@@ -215,7 +215,7 @@ impl Dispatcher {
         // An overloaded node responds immediately and an outlier late, so they sort before a suspected one. A single overdue
         // attempt causes a suspicion, so the node that has been suspected longest sorts last.
         candidates.sort_by_cached_key(|node| {
-            let suspected_since = detector.suspected_since(node.address).filter(|_| avoids_suspects);
+            let suspected_since = if avoids_suspects { detector.suspected_since(node.address) } else { None };
             (
                 suspected_since.map(Reverse),
                 outliers.contains(&node.address),
@@ -448,8 +448,9 @@ impl<'a> CallState<'a> {
                 }
                 self.dispatcher.record_response(candidate.address, is_draining);
                 let was_alone = self.failed_attempts.is_empty() && self.open_attempts.is_empty();
-                if let Some(token) =
-                    self.call.writes_at.filter(|_| was_alone && matches!(answer, Answer::Written(_)))
+                if let Some(token) = self.call.writes_at
+                    && was_alone
+                    && matches!(answer, Answer::Written(_))
                 {
                     self.dispatcher.with_sent_once(candidate.address, |puts| puts.add(token, self.call.id));
                 }

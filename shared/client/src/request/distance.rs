@@ -94,7 +94,8 @@ impl Distances {
         if farthest_ms == 0 && self.farthest().is_zero() {
             return;
         }
-        let (mut state, now) = (self.lock(), Instant::now());
+        let mut state = self.lock();
+        let now = Instant::now();
         if farthest_ms > 0 || state.reported_at.is_none_or(|at| now >= at + REPORT_VALID_FOR) {
             state.reported_at = Some(now);
             self.farthest_ms.store(farthest_ms, Relaxed);
@@ -181,7 +182,7 @@ impl State {
         }
         self.measured.retain(|zone, _| map.members.values().any(|member| member.zone == *zone));
         self.measured_at = Some(now);
-        self.rounds = self.rounds + 1;
+        self.rounds += 1;
         Some(self.rounds)
     }
 

@@ -166,7 +166,8 @@ impl FailureDetector {
         now: Instant,
         is_update: bool,
     ) -> Vec<SocketAddr> {
-        let (nodes, count_max) = (self.lock(), among.len().div_ceil(3));
+        let nodes = self.lock();
+        let count_max = among.len().div_ceil(3);
         let until = |address: &SocketAddr| nodes.outlier_until(*address, now, is_update);
         let mut outliers: Vec<_> = among.filter(|address| until(address).is_some()).collect();
         outliers.sort_by_key(|address| Reverse(until(address)));

@@ -175,7 +175,8 @@ impl<'de> Visitor<'de> for DeltaVisitor {
         let mut last = 0_u32;
         while let Some((step_us, count)) = steps.next_element::<(u32, u64)>()? {
             let place = buckets.len();
-            let upper_us = last.checked_add(step_us).filter(|_| count > 0 && (step_us > 0 || place == 0));
+            let is_valid = count > 0 && (step_us > 0 || place == 0);
+            let upper_us = if is_valid { last.checked_add(step_us) } else { None };
             last = upper_us.ok_or_else(|| A::Error::custom(NotAHistogram { place }))?;
             buckets.push((last, count));
         }

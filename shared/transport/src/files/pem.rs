@@ -166,8 +166,10 @@ pub(crate) fn encode_key(der: &[u8]) -> String {
     /// The DER prefix of a 32-byte Ed25519 key (RFC 8410). In v2, only the length and version differ.
     const ED25519_PREFIX: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
     let is_ed25519 = der.get(5..ED25519_PREFIX.len()) == ED25519_PREFIX.get(5..);
-    let secret = der.get(ED25519_PREFIX.len()..ED25519_PREFIX.len() + 32).filter(|_| is_ed25519);
-    let contents = secret.map_or_else(|| der.to_vec(), |secret| [&ED25519_PREFIX[..], secret].concat());
+    let contents = match der.get(ED25519_PREFIX.len()..ED25519_PREFIX.len() + 32) {
+        Some(secret) if is_ed25519 => [&ED25519_PREFIX[..], secret].concat(),
+        _ => der.to_vec(),
+    };
     encode("PRIVATE KEY", contents)
 }
 

@@ -187,7 +187,7 @@ fn canonical_addr(addr: SocketAddr) -> SocketAddr {
 
 fn failed(error: &quinn::ConnectionError) -> Rejection {
     let refusal = closing::distrust(error).map_or(Refusal::Other, Refusal::Distrust);
-    let refusal = Some(refusal).filter(|_| !closing::is_peer_disconnect(error));
+    let refusal = if closing::is_peer_disconnect(error) { None } else { Some(refusal) };
     let message = closing::sanitize(error.to_string().as_bytes());
     Rejection { refusal, message, plane: None, identity: None }
 }

@@ -495,10 +495,11 @@ fn cluster_in(der: &[u8]) -> Result<ClusterId, AuthorityError> {
     let invalid = |reason: String| AuthorityError::NotAnAuthority(reason);
     let (_, certificate) = X509Certificate::from_der(der).map_err(|error| invalid(error.to_string()))?;
     let name = certificate.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
-    name.and_then(|name| name.strip_prefix(AUTHORITY_NAME_PREFIX))
-        .and_then(|cluster| cluster.parse().ok())
-        .filter(|_| certificate.is_ca())
-        .ok_or_else(|| invalid("its subject has no cluster id".into()))
+    let cluster = name.and_then(|name| name.strip_prefix(AUTHORITY_NAME_PREFIX));
+    match cluster.and_then(|cluster| cluster.parse().ok()) {
+        Some(cluster) if certificate.is_ca() => Ok(cluster),
+        _ => Err(invalid("its subject has no cluster id".into())),
+    }
 }
 
 #[cfg(test)]

@@ -94,7 +94,8 @@ async fn uses_jumbo_frames_and_survives_mtu_drop() {
 #[tokio::test]
 async fn probes_distinguish_small_mtu_from_partition() {
     let path = Path::of(ETHERNET_BYTES).await;
-    let ([_, tool], relay) = (&path.ends, path.connection.remote_addr());
+    let [_, tool] = &path.ends;
+    let relay = path.connection.remote_addr();
     let long = Duration::from_mins(1);
     let short = Duration::from_millis(100);
     assert!(tool.probe(relay, 1_200, long).await);

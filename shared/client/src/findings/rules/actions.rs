@@ -17,7 +17,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings
     let mut times = BTreeMap::<_, Vec<u64>>::new();
     for change in timeline(snapshot, &checkup.audited).into_iter().rev() {
         let what = change.what.trim_start_matches("create or ");
-        if let Some(who) = change.who.filter(|_| HARMFUL.iter().any(|start| what.starts_with(start)))
+        if let Some(who) = change.who
+            && HARMFUL.iter().any(|start| what.starts_with(start))
             && snapshot.now_ms.saturating_sub(change.at_ms) < snapshot.criteria.outages_within_ms
         {
             times.entry((who, without_ids(what))).or_default().push(change.at_ms);
@@ -25,8 +26,11 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings
     }
     for ((who, what), mut times) in times {
         times.dedup_by(|later, earlier| *later - *earlier < BURST_MS);
+        if times.len() < REPEATS_MIN {
+            continue;
+        }
         let series = Series::recurring(snapshot.now_ms, &snapshot.criteria, times.iter().copied());
-        findings.extend(series.filter(|_| times.len() >= REPEATS_MIN).map(|series| {
+        findings.extend(series.map(|series| {
             series
                 .finding(
                     snapshot,

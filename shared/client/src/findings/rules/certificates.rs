@@ -20,7 +20,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     let mut online = Vec::new();
     for certificate in snapshot.certificates.iter().filter(|certificate| !is_given_up(certificate)) {
         // Renewal gains no time for a certificate that ends with its CA, however short-lived it is.
-        let validity = validity(snapshot, certificate).filter(|_| !expires_with_ca(snapshot, certificate));
+        let validity =
+            if expires_with_ca(snapshot, certificate) { None } else { validity(snapshot, certificate) };
         let Some((severity, when)) = expiry(snapshot, certificate.until_ms, validity) else { continue };
         let renewal = Renewal::of(snapshot, certificate);
         let what = format!("the certificate of {} {when}", certificate.whose);
@@ -80,7 +81,7 @@ fn with_renewal(
     let finding = Diagnosis { advice, risk, steps: renewal.steps(), ..finding };
     let Some(node) = node else { return finding };
     finding.of(&node.name).with_host_command(snapshot, node, |machine| {
-        remedy::reload(machine, node.observed.is_ok()).filter(|_| method == Method::Files)
+        if method == Method::Files { remedy::reload(machine, node.observed.is_ok()) } else { None }
     })
 }
 
@@ -113,8 +114,9 @@ fn expiry(
     let criteria = &snapshot.criteria;
     let defaults = Criteria::default();
     // A threshold that the operator has set applies as it is.
-    let scaled = |ms: u64, default_ms: u64, scale: fn(ValidityPeriod, u64) -> u64| {
-        validity.filter(|_| ms == default_ms).map_or(ms, |validity| scale(validity, ms))
+    let scaled = |ms: u64, default_ms: u64, scale: fn(ValidityPeriod, u64) -> u64| match validity {
+        Some(validity) if ms == default_ms => scale(validity, ms),
+        _ => ms,
     };
     let severity = match until_ms.saturating_sub(snapshot.now_ms) {
         0 => return Some((Severity::Critical, format!("expired at {}", snapshot.clock_time(until_ms)))),

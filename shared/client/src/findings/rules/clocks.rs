@@ -45,8 +45,9 @@ pub fn ahead_ms(newest: &Sample, now_ms: u64) -> Option<i64> {
 pub fn wrong(ahead: &[(Name, i64)], difference_ms: u64) -> Vec<WrongClock> {
     let mut sorted: Vec<i64> = ahead.iter().map(|(_, ahead_ms)| *ahead_ms).collect();
     sorted.sort_unstable();
-    let Some(middle_ms) = sorted.get(sorted.len() / 2).copied().filter(|_| sorted.len() > 1) else {
-        return Vec::new();
+    let middle_ms = match sorted.get(sorted.len() / 2) {
+        Some(&middle_ms) if sorted.len() > 1 => middle_ms,
+        _ => return Vec::new(),
     };
     let differs = |ahead_ms: i64| ahead_ms.saturating_sub(middle_ms).unsigned_abs() > difference_ms;
     let wrong = ahead.iter().filter(|(_, ahead_ms)| differs(*ahead_ms));

@@ -163,7 +163,10 @@ fn hot_ranges(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         operations.saturating_mul(1000) >= median.saturating_mul(criteria.hot_range_permille)
     });
     let rate = hot.iter().map(|(_, operations)| operations).sum::<u64>() / seconds;
-    let Some(&(_, most)) = hot.first().filter(|_| rate >= criteria.hot_rate) else { return };
+    if rate < criteria.hot_rate {
+        return;
+    }
+    let Some(&(_, most)) = hot.first() else { return };
     let Some((node, percent)) = busiest(snapshot).filter(|(_, percent)| *percent >= UNEVEN_PERCENT) else {
         return;
     };
@@ -240,9 +243,11 @@ fn hot_key(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let key = String::from_utf8_lossy(&hot.key);
     let percent = (rate * 100).checked_div(per_kilosecond).unwrap_or(100).min(100);
     let what = format!("`{key}` in {bucket} receives {percent}% of all operations ({}/s)", rate / 1000);
-    let whole = key_argument(&hot.key).filter(|_| hot.key.len() == hot.key_bytes as usize);
-    let command =
-        whole.map_or_else(|| "ring show".to_owned(), |key| format!("ring owners {key} --bucket {bucket}"));
+    let is_whole = hot.key.len() == hot.key_bytes as usize;
+    let command = match key_argument(&hot.key) {
+        Some(key) if is_whole => format!("ring owners {key} --bucket {bucket}"),
+        _ => "ring show".to_owned(),
+    };
     let suffers = |requests: &OperationSample| {
         requests.done < requests.count() || requests.latencies.quantile_us(990_000) > Some(HARMFUL_US)
     };
@@ -289,7 +294,10 @@ fn service(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         writes.absorb(&report.recent.sum.puts.latencies);
     }
     for (kind, all) in [("writes", writes), ("reads", reads)] {
-        let p99_us = all.quantile_us(990_000).filter(|_| all.count() >= 100).unwrap_or(0);
+        if all.count() < 100 {
+            continue;
+        }
+        let p99_us = all.quantile_us(990_000).unwrap_or(0);
         if u64::from(p99_us) > objective_ms.saturating_mul(1000) {
             let what = format!("{kind} p99 {}, alert threshold {objective_ms}ms", ms(p99_us));
             let finding = Diagnosis::new(Severity::Warning, Check::Objective, what, "latency");

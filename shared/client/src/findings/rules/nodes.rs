@@ -228,9 +228,12 @@ fn rejected_writes(snapshot: &ClusterSnapshot, node: &Member, report: &Observed)
 fn rebuilding(node: &Member, report: &Observed) -> Option<Diagnosis> {
     let name = &node.name;
     let lacking = report.lacking.len() as u64;
+    if lacking == 0 {
+        return None;
+    }
     let loss = node.background.machine.as_ref().and_then(|machine| machine.loss);
     let owned = u64::from(report.partitions_owned).max(lacking);
-    let percent = ((owned - lacking) * 100).checked_div(owned).filter(|_| lacking > 0)?;
+    let percent = (owned - lacking) * 100 / owned;
     let what =
         format!("{name} {} and is rebuilding: {percent}%", loss.map_or("is missing data", Loss::words));
     let finding = Diagnosis::new(Severity::Warning, Check::Refill, what, "repair status")

@@ -66,7 +66,9 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         findings.extend(crash_loop(snapshot, node));
         // A node that is cut off sees all its peers go down, so it takes a majority to blame one.
         let seen: Vec<Series> = snapshot.links_to(node).filter_map(flaps).collect();
-        if let Some(series) = seen.iter().max().filter(|_| seen.len() * 2 > snapshot.links_to(node).count()) {
+        if let Some(series) = seen.iter().max()
+            && seen.len() * 2 > snapshot.links_to(node).count()
+        {
             links.retain(|link| !link.touches(node));
             findings.push(flapping(snapshot, node, *series));
         }

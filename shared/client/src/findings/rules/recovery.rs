@@ -48,7 +48,7 @@ fn with_limits(mut finding: Diagnosis, checkup: &Checkup, activity: Option<&Acti
         || is(Limit::Unreachable { node: String::new() });
     let is_limited = bytes_per_second > 0 && !is_blocked;
     // Handoff and anti-entropy obey the transfer limit too, but do not report when they wait for it.
-    let reason = activity.filter(|_| !(is_limited && is(Limit::Hardware)));
+    let reason = if is_limited && is(Limit::Hardware) { None } else { activity };
     let mut lines = Vec::from_iter(reason.map(|activity| activity.reason.clone()));
     if is(Limit::Maximum { percent: 0 }) {
         lines.push("to finish sooner, raise the cluster's --background-max".to_owned());

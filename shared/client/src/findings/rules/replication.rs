@@ -27,7 +27,10 @@ fn too_few_members(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
 }
 
 fn mixed(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
-    let report = snapshot.replication.as_ref().filter(|_| snapshot.operation.is_none())?;
+    if snapshot.operation.is_some() {
+        return None;
+    }
+    let report = snapshot.replication.as_ref()?;
     let n = report.quorum.n();
     let others = report.partitions.iter().filter(|(quorum, _)| quorum.n() != n);
     let others: u32 = others.map(|(_, partitions)| partitions).sum();

@@ -177,8 +177,8 @@ fn report(snapshot: &ClusterSnapshot, class: Class, errors: &Errors<'_>) -> Opti
             "compress or split the values; the error that the application gets has the limit",
         ),
         Class::Unsupported => {
-            let commands =
-                errors.ranked(|_, errors| errors.command.as_ref().filter(|_| errors.client == *client));
+            let commands = errors
+                .ranked(|_, errors| if errors.client == *client { errors.command.as_ref() } else { None });
             let names: Vec<String> = commands.iter().map(|(name, _)| name.to_uppercase()).collect();
             (
                 Check::RejectedRequests,

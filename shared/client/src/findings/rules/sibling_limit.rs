@@ -63,9 +63,11 @@ pub(super) fn check(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     };
     // `--save` needs a new file each time.
     let how = format!("--newest --save siblings-{}.jsonl", worst.note.newest_ms);
-    finding.steps = match key_argument(worst.key.as_bytes()).filter(|_| here.len() == 1) {
-        Some(key) => vec![Step::Ctl(format!("conflict resolve {key} --bucket {bucket} {how}"))],
-        None => vec![
+    finding.steps = match key_argument(worst.key.as_bytes()) {
+        Some(key) if here.len() == 1 => {
+            vec![Step::Ctl(format!("conflict resolve {key} --bucket {bucket} {how}"))]
+        }
+        _ => vec![
             Step::Ctl(format!("{list} -o jsonl > sibling-keys.jsonl")),
             Step::Ctl(format!("conflict resolve --from sibling-keys.jsonl --format jsonl {how} --yes")),
         ],

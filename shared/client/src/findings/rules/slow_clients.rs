@@ -42,8 +42,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         Some(slowest(snapshot, objective_ms, snapshot.criteria.errors_least, permille)?.finding(severity))
     };
     // An operator's own threshold overrides the cluster's objective.
-    let cluster_ms =
-        snapshot.cluster_objective_ms.filter(|_| threshold_ms == Criteria::default().objective_ms);
+    let is_default = threshold_ms == Criteria::default().objective_ms;
+    let cluster_ms = if is_default { snapshot.cluster_objective_ms } else { None };
     let distance_ms = snapshot.topology().diameter_us().saturating_mul(ROUND_TRIPS) / 1000;
     let cluster_ms = cluster_ms.map(|ms| ms.saturating_add(distance_ms));
     let warning = check(Severity::Warning, threshold_ms, WARNING_PERMILLE);

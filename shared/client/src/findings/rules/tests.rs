@@ -44,7 +44,9 @@ fn outages(
 ) -> Vec<Diagnosis> {
     let outage = |ago_ms| Outage::new(kind, NOON_MS - ago_ms - 7_000, Some(NOON_MS - ago_ms));
     with_links(snapshot, |[from, to], link| {
-        link.outages.extend(ago_ms.iter().filter(|_| is_affected([from, to])).map(outage));
+        if is_affected([from, to]) {
+            link.outages.extend(ago_ms.iter().map(outage));
+        }
     })
 }
 

@@ -47,7 +47,9 @@ fn operation(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
                 .with_evidence(done(operation))
                 .with_fix(Risk::Reversible("data starts moving again; undo with `transfer pause`")),
         );
-    } else if let Some(why) = operation.stalled.as_ref().filter(|_| !is_moving(snapshot)) {
+    } else if let Some(why) = operation.stalled.as_ref()
+        && !is_moving(snapshot)
+    {
         let what = format!("operation {} is stalled", operation.id);
         findings.push(
             Diagnosis::new(Severity::Warning, Check::Stalled, what, format!("op show {}", operation.id))

@@ -62,10 +62,12 @@ impl CallState<'_> {
     pub(super) fn first_hedge_at(&self) -> Option<Instant> {
         let dispatcher = self.dispatcher;
         let usual = dispatcher.latencies(&self.call.verb)?.hedge_delay(&self.candidates);
-        // A steady stream of updates needs too few probes for an estimate.
-        let of_updates =
-            || dispatcher.updates.hedge_delay(&self.candidates).filter(|_| self.call.verb == PROBE);
-        let (delay, is_settled) = usual.or_else(of_updates)?;
+        let (delay, is_settled) = match usual {
+            Some(estimate) => estimate,
+            // A steady stream of updates needs too few probes for an estimate.
+            None if self.call.verb == PROBE => dispatcher.updates.hedge_delay(&self.candidates)?,
+            None => return None,
+        };
         let floor = match &self.call.verb {
             // The estimate may reflect mostly local reads, so allow for a read that has to cross zones.
             Verb::Get(_) if is_settled => dispatcher.distances.between_sites() * HEDGE_ROUND_TRIPS,
@@ -104,7 +106,10 @@ impl CallState<'_> {
     /// After a permanent failure, ends the failover but gives the other attempt of a hedged call its usual time. Otherwise a
     /// refused hedge would turn a slow success into an unknown outcome. Returns whether there is such an attempt.
     pub(super) fn await_other_attempt(&mut self) -> bool {
-        let Some(until) = self.hedged_until.filter(|_| !self.open_attempts.is_empty()) else { return false };
+        let Some(until) = self.hedged_until else { return false };
+        if self.open_attempts.is_empty() {
+            return false;
+        }
         self.untried.clear();
         self.candidates.clear();
         self.deadline = self.deadline.min(until);

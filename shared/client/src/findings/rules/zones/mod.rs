@@ -59,7 +59,10 @@ fn name_zone_of_node(
 }
 
 fn last_words(node: &Member) -> Option<&LastWords> {
-    node.background.machine.as_ref()?.last_words.as_ref().filter(|_| node.observed.is_err())
+    if node.observed.is_ok() {
+        return None;
+    }
+    node.background.machine.as_ref()?.last_words.as_ref()
 }
 
 /// Whether a finding only repeats that this side is lost.
