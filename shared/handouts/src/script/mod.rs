@@ -48,9 +48,9 @@ impl Shell {
     /// The script for a program that understands [`COMPLETE_SUBCOMMAND`].
     pub fn script(self, program: &str) -> Page {
         let template = match self {
-            Self::Bash => include_str!("script/bash"),
-            Self::Zsh => include_str!("script/zsh"),
-            Self::Fish => include_str!("script/fish"),
+            Self::Bash => include_str!("bash"),
+            Self::Zsh => include_str!("zsh"),
+            Self::Fish => include_str!("fish"),
         };
         let function = program.replace('-', "_");
         let contents = template
