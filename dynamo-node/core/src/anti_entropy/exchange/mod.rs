@@ -3,6 +3,7 @@
 //! The two replicas need never be equal at one instant. The exchange is complete when everything the peer
 //! held at the time of the request is durable here.
 
+mod plan;
 mod stream;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -26,6 +27,7 @@ use crate::store::{Found, NextPage, OpKind, Span, StoreQuery};
 use crate::time::Instant;
 use crate::view::View;
 
+pub(super) use plan::{Plan, Timeouts};
 use stream::PageState;
 
 /// What an exchange is waiting for.
@@ -108,25 +110,6 @@ pub(super) struct Exchange {
     /// The time of the last progress.
     last_progress_at: Instant,
     pub(super) timeouts: Timeouts,
-}
-
-/// Response timeouts.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Timeouts {
-    pub(super) wait_ms: u64,
-    /// How many times backoff has doubled `wait_ms`.
-    pub(super) doublings: u32,
-}
-
-/// The parameters of an exchange.
-#[derive(Debug, Clone)]
-pub(super) struct Plan {
-    pub(super) peer: NodeId,
-    pub(super) purpose: Purpose,
-    pub(super) partitions: Vec<PartitionId>,
-    /// Set if another module requested the exchange, which then covers one partition.
-    pub(super) request: Option<ExchangeRequest>,
-    pub(super) bucket: Option<BucketId>,
 }
 
 impl Exchange {
