@@ -4,54 +4,65 @@
 //! |---|---|
 //! | `subcommand`, `command`, `prelude` | the trait that a subcommand implements; the subcommands, one per file; their common imports |
 //! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
+//! | `args` | the arguments that several commands take |
 //! | [`app`] | the context of a command: settings, profile, connections |
-//! | [`members`], [`lookup`] | queries the cluster through any member; finds a node by name or id |
-//! | `survey`, `checkup` | collects the cluster state for health checks; what `doctor` tries beyond that |
+//! | [`members`], `cluster` | queries the cluster through any member; collects and combines the state of all members |
+//! | `data`, `bulk`, [`dump`] | reads and writes one key; many keys; the format of `export` and `import` |
+//! | `staging`, `operation` | stages and commits a ring change; follows it to its end |
+//! | `settings`, `cluster_file` | changes the settings of buckets and the cluster; the file that declares them |
+//! | `authority`, `random` | the CA on disk; random bytes |
 //! | [`output`], [`form`] | prints tables, JSON and CSV; output schemas that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; announces it, and asks for confirmation |
 //! | `compat` | reads the fields that released messages carry as text |
 //! | `remote` | rejects paths that name a remote location |
-//! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; iterates over a paged list |
+//! | `watch`, `poll` | `--watch` and `--until`; waits for a condition |
 //! | [`progress`], [`interrupt`] | shows the progress of long operations; handles Ctrl-C |
-//! | [`dump`] | the format of `export` and `import` |
 //! | [`problem`], [`exit`] | errors; exit statuses |
 //! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
 //! | [`manual`], [`install`], [`completion`] | generates and installs man pages and completions; handles completion requests |
 //!
+//! Commands do not import each other: what two of them need belongs in a module outside `command`.
 //! The wire protocol is handled by `dynamo-client`.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod app;
+mod args;
+mod authority;
+mod bulk;
 mod change;
-mod checkup;
 pub mod cli;
+mod cluster;
+mod cluster_file;
 mod command;
 mod compat;
 pub mod completion;
 pub mod consent;
+mod data;
 pub mod dump;
 pub mod exit;
 #[cfg(test)]
 mod fake;
 pub mod form;
+#[cfg(fuzzing)]
+pub mod fuzz;
 pub mod global;
 pub mod install;
 pub mod interrupt;
-pub mod lookup;
 pub mod manual;
 pub mod members;
+mod operation;
 pub mod output;
-mod pages;
 mod poll;
 mod prelude;
 pub mod problem;
 pub mod progress;
+mod random;
 mod remote;
-mod site_lag;
+mod settings;
+mod staging;
 pub mod stdio;
 mod subcommand;
-mod survey;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -68,8 +79,7 @@ use clap::parser::ValueSource;
 use crate::app::App;
 use crate::change::Change;
 use crate::cli::Invocation;
-#[cfg(fuzzing)]
-pub use crate::command::fuzz;
+use crate::cluster::survey;
 use crate::exit::Exit;
 use crate::output::{Filter, Format, Output};
 use crate::problem::{Problem, Stop};

@@ -16,7 +16,7 @@ pub(crate) use shared::wire::control::{Command, Query};
 
 pub(crate) use crate::app::App;
 pub(crate) use crate::exit::{self, Exit, Exits};
-pub(crate) use crate::lookup::NodeRef;
+pub(crate) use crate::members::lookup::NodeRef;
 pub(crate) use crate::members::{Members, node_error, unexpected_response};
 pub(crate) use crate::output::{Cell, Column, Document, Item, NoItem, Output, cell, or_dash, or_unknown};
 pub(crate) use crate::problem::{Problem, Stop};

@@ -6,12 +6,13 @@ mod selection;
 use dynamo_client::conditional::{Operation, Version};
 use dynamo_client::{DeleteOptions, GetOptions};
 
-use crate::command::backup::throttle::Limits;
-use crate::command::get::not_found;
-use crate::command::key_list::ListFormat;
-use crate::command::place::{KeyLocation, Place, WriteArgs};
-use crate::command::put::{WriteReport, condition, print_dry_run, write_if};
+use crate::args::condition;
+use crate::args::data_args::{KeyLocation, Place, WriteArgs};
+use crate::args::key_list::ListFormat;
+use crate::bulk::throttle::Limits;
 use crate::consent::announce_key;
+use crate::data::read::not_found;
+use crate::data::write::{WriteReport, print_dry_run, write_if};
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 

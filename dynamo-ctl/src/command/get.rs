@@ -6,10 +6,12 @@ use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::update::Version;
 
-use crate::command::place::{Place, ReadArgs, known, map_with};
-use crate::command::types::errors::of_operation;
-use crate::command::types::lines::Lines;
-use crate::command::types::totals::warn_of_read;
+use crate::args::data_args::{Place, ReadArgs};
+use crate::cluster::buckets::{known, map_with};
+use crate::data::read::{binary, chosen, not_found, print_value};
+use crate::data::types::errors::of_operation;
+use crate::data::types::lines::Lines;
+use crate::data::types::totals::warn_of_read;
 use crate::dump::collection::{self, FieldOut, noun};
 use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
 use crate::output::Format;
@@ -220,19 +222,6 @@ fn concerns_one_key(problem: &Problem) -> bool {
     matches!(problem.exit, Exit::NotFound | Exit::Conflict | Exit::Refused | Exit::Partly | Exit::Quorum)
 }
 
-/// Prints a value byte for byte. Unless `is_raw`, a terminal gets only text, and a newline after it.
-pub(super) fn print_value(output: &mut Output, value: &[u8], is_raw: bool) -> Result<Exit, Stop> {
-    let is_shown = output.is_terminal && !is_raw;
-    if is_shown && !is_terminal_safe(value) {
-        return Err(binary().into());
-    }
-    output.bytes(value)?;
-    if is_shown && !value.ends_with(b"\n") {
-        output.bytes(b"\n")?;
-    }
-    Ok(Exit::Ok)
-}
-
 #[expect(clippy::disallowed_methods, reason = "like a redirection: the path may be a pipe or a link")]
 fn save_version(path: &Path, version: Version) -> Result<(), Problem> {
     if path == Path::new("-") {
@@ -247,15 +236,6 @@ fn is_same(one: &Sibling, other: &Sibling) -> bool {
     one.value.is_some() && one.value == other.value
 }
 
-/// The error for a key that has no value.
-pub(crate) fn not_found(key: &Key, bucket: &Name) -> Problem {
-    Problem::new(
-        Exit::NotFound,
-        "not-found",
-        format!("key `{}` not found in bucket {bucket}", preview(key.as_bytes(), 80)),
-    )
-}
-
 /// The hint for a key with siblings.
 const RESOLVE: &str = "compare them with `dynamo-ctl conflict show`, or merge them with `conflict resolve`";
 
@@ -263,21 +243,6 @@ fn conflict(siblings: usize) -> Problem {
     Problem::new(Exit::Conflict, "siblings", format!("the key has {siblings} siblings"))
         .because("they were written concurrently and have not been resolved")
         .with_hint(format!("{RESOLVE}; -o json prints all of them, and --sibling NUMBER prints one"))
-}
-
-fn binary() -> Problem {
-    Problem::new(Exit::Refused, "binary", "refusing to print a binary value to a terminal")
-        .with_hint("redirect the output, use -o json, or pass --raw to print it anyway")
-}
-
-/// Looks up a sibling by its one-based number.
-pub(crate) fn chosen(got: &Got, number: usize) -> Result<&Sibling, Problem> {
-    let found = number.checked_sub(1).and_then(|place| got.siblings.get(place));
-    found.ok_or_else(|| {
-        let count = got.siblings.len();
-        Problem::new(Exit::NotFound, "no-such-sibling", format!("sibling {number} not found"))
-            .because(format!("the key has {count}, numbered from 1"))
-    })
 }
 
 /// Machine-readable result of `get`.

@@ -7,10 +7,10 @@ use dynamo_client::keys::ScanOptions;
 use serde::ser::{SerializeStruct, Serializer};
 use shared::error::Failure;
 
-use crate::command::place::{KeyLines, Place, continuation_flags};
+use crate::args::data_args::{KeyLines, Place, continuation_flags};
+use crate::cluster::site_lag::SiteLag;
 use crate::output::Format;
 use crate::prelude::*;
-use crate::site_lag::SiteLag;
 use crate::text::KeyEncoding;
 
 /// List keys, one per line.

@@ -14,9 +14,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::checkup;
+use crate::cluster::checkup;
+use crate::cluster::survey::{STATUS_TIMEOUT, Survey};
 use crate::prelude::*;
-use crate::survey::{STATUS_TIMEOUT, Survey};
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(10);

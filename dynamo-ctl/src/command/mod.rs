@@ -1,8 +1,9 @@
 //! The command tree. Each command implements [`Subcommand`](crate::subcommand::Subcommand), and each group is a directory with
 //! a list like this one.
 
+mod apply;
 mod audit;
-mod backup;
+pub(crate) mod backup;
 mod bench;
 mod bucket;
 mod cert;
@@ -10,28 +11,22 @@ mod client;
 mod cluster;
 mod completion;
 mod config;
-pub(crate) mod conflict;
+mod conflict;
 mod delete;
-mod deploy;
 mod doctor;
-mod effects;
 pub(crate) mod explain;
 mod export;
-#[cfg(fuzzing)]
-pub mod fuzz;
 mod get;
 mod health;
 mod hint;
-mod import;
+pub(crate) mod import;
 mod inspect;
-mod key_list;
 mod keys;
 mod latency;
 mod man;
 mod metrics;
 mod node;
 mod op;
-mod place;
 mod plan;
 mod profile;
 mod put;
@@ -96,7 +91,7 @@ const DIAGNOSTIC: &[Entry] = &[
 ];
 
 const CLUSTER: &[Entry] = &[
-    subcommand::<deploy::apply::Apply>("apply"),
+    subcommand::<apply::Apply>("apply"),
     cluster::GROUP,
     node::GROUP,
     subcommand::<rebalance::Rebalance>("rebalance"),

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use dynamo_client::clients::merge_slow_logs;
 use shared::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
 
-use super::client::reports::Reports;
-use super::client::{Who, is_selected};
+use crate::args::clients::{Who, is_selected};
+use crate::cluster::reports::Reports;
 use crate::output::Format;
 use crate::output::Layout;
 use crate::prelude::*;

@@ -13,8 +13,9 @@ use shared::wire::cluster::{ClusterView, NodeView, Status as MemberStatus};
 use shared::wire::node::NodeReport;
 use shared::wire::operation::OperationState;
 
-use crate::checkup::profile;
-use crate::command::health::CUT_OFF;
+use crate::cluster::checkup::profile;
+use crate::cluster::health::CUT_OFF;
+use crate::cluster::survey::{STATUS_TIMEOUT, Survey, outline};
 use crate::command::status::waiting::waiting;
 use crate::form::change::describe_staged;
 use crate::form::operation::OperationForm;
@@ -22,7 +23,6 @@ use crate::form::repair::PurgeStatusForm;
 use crate::form::replication::per_zone;
 use crate::output::{Format, Shape};
 use crate::prelude::*;
-use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 use crate::units::percent;
 
 /// Show node liveness, load and any problems.

@@ -13,12 +13,12 @@ use shared::wire::options::TokenOptions;
 use shared::wire::settings::BucketConfigPatch;
 
 use self::rate::{Rate, TokenSet};
-use crate::command::bucket::set::configure;
-use crate::command::cert::authority::random;
-use crate::command::client::reports::Reports;
-use crate::command::place::unknown_bucket;
+use crate::cluster::buckets::unknown_bucket;
+use crate::cluster::reports::Reports;
 use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
+use crate::random::random;
+use crate::settings::bucket::configure;
 use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(

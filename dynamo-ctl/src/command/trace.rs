@@ -7,10 +7,13 @@ use dynamo_client::{Client, Failure, GetOptions, PutOptions};
 use shared::level::Durability;
 use shared::wire::trace::Trace as PlainTrace;
 
-use crate::command::place::{KeyLocation, Place, Strictness, WriteArgs, linearizable_buckets};
-use crate::command::put::replacement::{EmptyInput, Replacement};
-use crate::command::put::{condition, print_dry_run};
-use crate::command::types::{errors, write};
+use crate::args::condition;
+use crate::args::data_args::{KeyLocation, Place, Strictness, WriteArgs};
+use crate::args::replacement::{EmptyInput, Replacement};
+use crate::cluster::buckets::linearizable_buckets;
+use crate::data::types::errors;
+use crate::data::types::update::{dry_run, expire, options};
+use crate::data::write::print_dry_run;
 use crate::form::trace::{EventForm, LEGEND, events, is_convergent, rounds};
 use crate::form::verdict::TraceOutcome;
 use crate::prelude::*;
@@ -189,12 +192,12 @@ impl Trace {
         let client = app.client_for_writes(self.dry_run).await?;
         let quorum =
             WriteArgs { w: self.w, strictness: self.strictness.clone(), durability: self.durability };
-        let options = write::options(app, self.r, &quorum);
+        let options = options(app, self.r, &quorum);
         if self.dry_run {
-            write::dry_run(app, &client, bucket, key, &operations, &options).await?;
+            dry_run(app, &client, bucket, key, &operations, &options).await?;
             return Ok(None);
         }
-        operations.extend(write::expire(self.ttl, TtlCondition::Always));
+        operations.extend(expire(self.ttl, TtlCondition::Always));
         let advise = |problem| errors::with_advice(problem, &operations, self.r);
         let trace = client.trace_apply_convergent(bucket, key, operations.clone(), &options).await;
         let trace = trace.map_err(|error| advise(error.into()))?;

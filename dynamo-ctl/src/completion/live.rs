@@ -18,7 +18,7 @@ use crate::completion::keys::Wanted;
 use crate::completion::{Kind, Subject};
 use crate::form::change::{self, describe};
 use crate::form::operation::OperationForm;
-use crate::lookup;
+use crate::members::lookup;
 use crate::text::variant_name;
 
 /// Runs a request. Returns `None` if it takes too long.

@@ -15,8 +15,10 @@ pub mod plan;
 pub mod quarantine;
 pub mod repair;
 pub mod replication;
+pub(crate) mod revoked;
 #[cfg(test)]
 pub(crate) mod sample;
 pub mod sibling;
 pub mod trace;
+pub(crate) mod transfer;
 pub mod verdict;

@@ -4,7 +4,7 @@ use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::status::Liveness;
 
-use crate::lookup;
+use crate::members::lookup;
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::variant_name;
 use crate::units::{format_bytes, format_duration};

@@ -133,11 +133,11 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::command::conflict::sample;
+    use crate::tests::siblings;
 
     #[test]
     fn sibling_names_change_only_with_the_sibling_set() {
-        let mut siblings = sample::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
+        let mut siblings = siblings::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
         let before = names(&siblings);
         siblings.reverse();
         let same: Vec<String> = names(&siblings).into_iter().rev().collect();

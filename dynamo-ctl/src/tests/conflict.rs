@@ -17,8 +17,8 @@ use shared::wire::control::{Query, Report};
 use shared::wire::node::NodeReport;
 use shared::wire::rpc::{Answer, Verb};
 
-use crate::command::conflict::sample;
 use crate::fake::FakeCluster;
+use crate::tests::siblings;
 
 /// A cluster of two members that own all partitions.
 fn two_members() -> FakeCluster {
@@ -69,19 +69,19 @@ type Log = Arc<Mutex<Vec<Put>>>;
 /// Serves `keys`, and records puts. Each put reports `siblings_left` siblings.
 fn keys(fixture: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
     let mut known: BTreeMap<String, Got> =
-        keys.iter().map(|(key, values)| ((*key).to_owned(), sample::got(values))).collect();
+        keys.iter().map(|(key, values)| ((*key).to_owned(), siblings::got(values))).collect();
     let written = Log::default();
     let log = Arc::clone(&written);
     fixture.with(|fake| {
         fake.requests = Box::new(move |verb| match verb {
             Verb::Get(get) => {
-                let absent = || Got { clock: Vec::new(), ..sample::got(&[]) };
+                let absent = || Got { clock: Vec::new(), ..siblings::got(&[]) };
                 Ok(Answer::Got(known.get(&get.key.to_string()).cloned().unwrap_or_else(absent)))
             }
             Verb::Put(put) => {
                 log.lock().unwrap().push(put.clone());
                 if siblings_left == 1 {
-                    known.insert(put.key.to_string(), sample::got(&[Some(b"resolved")]));
+                    known.insert(put.key.to_string(), siblings::got(&[Some(b"resolved")]));
                 }
                 Ok(Answer::Written(Written {
                     context: None,
@@ -228,7 +228,7 @@ async fn resolve_replaces_only_the_siblings_read() {
     assert_eq!(fixture.run("conflict resolve d --delete").await.code, 0);
     let wanted = ["[2]", "[2]", "[1,2]"].map(|value| Some(value.to_owned()));
     assert_eq!(values(&written), wanted.into_iter().chain([None]).collect::<Vec<_>>());
-    assert!(written.lock().unwrap().iter().all(|put| put.context == Some(sample::got(&[]).context)));
+    assert!(written.lock().unwrap().iter().all(|put| put.context == Some(siblings::got(&[]).context)));
 
     let again = fixture.run("conflict resolve a --newest").await;
     assert_eq!(again.code, 0);

@@ -3,9 +3,7 @@
 mod line;
 mod list;
 mod read;
-mod record;
 
-pub(super) use self::record::{record_deletion, record_resolve};
 use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry =

@@ -9,7 +9,7 @@ use serde_json::Value;
 use shared::error::Failure;
 use shared::wire::audit::{AuditEntry, AuditLine, Chain};
 
-use crate::pages::Pages;
+use crate::members::pages::Pages;
 use crate::prelude::*;
 
 /// Lines per request.

@@ -16,7 +16,7 @@ use super::delta::{Delta, Unchanged};
 use super::folder::{BackupDir, Roots, Slice};
 use super::leaves::{LeafSet, Leaves, leaves_of, runs};
 use super::source::{Digests, Source};
-use super::throttle::Throttle;
+use crate::bulk::throttle::Throttle;
 use crate::prelude::*;
 
 /// Maximum buckets per pass, and across all concurrent passes. Each bucket may have a file open.

@@ -11,7 +11,6 @@ use shared::wire::settings::BucketConfig;
 use tokio::sync::Semaphore;
 
 use super::announce::announce;
-use super::bucket_list::{self, may_lack_buckets};
 use super::compat::bucket_config;
 use super::copier::{Copied, Copier, Task};
 use super::differences::cluster_defaults;
@@ -19,12 +18,13 @@ use super::folder::{BackupDir, FORMAT, FORMAT_WITH_COLLECTIONS, Manifest, Roots,
 use super::inspect::BackupRow;
 use super::source::{RETRY_INTERVAL, Source};
 use super::storage::Locking;
-use super::throttle::{Limits, Throttle};
 use super::volatile;
-use crate::command::place::unknown_bucket;
+use crate::bulk::throttle::{Limits, Throttle};
+use crate::cluster::bucket_list::{self, may_lack_buckets};
+use crate::cluster::buckets::unknown_bucket;
+use crate::cluster::site_lag::SiteLag;
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::site_lag::SiteLag;
 
 const SLICES: u32 = 64;
 

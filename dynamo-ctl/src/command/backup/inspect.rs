@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::io::{self, BufWriter, Write};
 
-use super::bucket_list::may_lack_buckets;
 use super::dates::Dates;
 use super::folder::{BackupDir, Manifest, is_about_file};
 use super::salvage::Reader;
 use super::selection::Selection;
+use crate::cluster::bucket_list::may_lack_buckets;
 use crate::prelude::*;
 
 #[derive(Debug, Default, Serialize)]

@@ -7,13 +7,13 @@ use super::restore::RestoreRow;
 use super::salvage::Reader;
 use super::settings::Destination;
 use super::source::read_quorum;
-use super::throttle::Throttle;
 use super::value_limit::ValueLimit;
-use crate::command::import::apply::{ImportLine, ImportOptions, LineResult};
-use crate::command::import::batches::Batches;
-use crate::command::import::policy::{Absent, LineOutcome, Policy};
+use crate::bulk::apply::{ImportLine, ImportOptions, LineResult};
+use crate::bulk::batches::Batches;
+use crate::bulk::policy::{Absent, LineOutcome, Policy};
+use crate::bulk::throttle::Throttle;
+use crate::bulk::window::DEFAULT_CONCURRENCY;
 use crate::dump::line::{self, Line};
-use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
 /// A bucket is abandoned after this many failures that are not specific to a key, such as timeouts.

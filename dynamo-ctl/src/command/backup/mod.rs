@@ -1,7 +1,6 @@
 //! The `backup` commands and `restore`. `folder` describes the format.
 
 mod announce;
-pub(super) mod bucket_list;
 mod compat;
 mod copier;
 mod create;
@@ -22,7 +21,6 @@ mod selection;
 mod settings;
 mod source;
 mod storage;
-pub(super) mod throttle;
 mod value_limit;
 mod volatile;
 

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use dynamo_client::{GetOptions, PutOptions};
 use shared::map::ConflictPolicy;
 
-use super::bucket_list;
 use super::differences::{Guarantee, cluster_defaults, cluster_flags};
 use super::folder::{Manifest, SavedBucket};
 use super::loader::{Job, Loader, still_lifted};
 use super::salvage::Reader;
 use super::selection::Selection;
 use super::settings::Destination;
-use super::throttle::{Limits, Throttle};
 use super::value_limit::ValueLimit;
-use crate::command::bucket::key_count::KeyCount;
-use crate::command::import::apply::{ImportOptions, LineResult};
-use crate::command::import::policy::{Absent, LineOutcome, Policy};
-use crate::command::import::writes::Purpose;
+use crate::bulk::apply::{ImportOptions, LineResult};
+use crate::bulk::policy::{Absent, LineOutcome, Policy};
+use crate::bulk::throttle::{Limits, Throttle};
+use crate::bulk::writes::Purpose;
+use crate::cluster::bucket_list;
 use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
+use crate::settings::key_count::KeyCount;
 
 /// Restore a backup into a cluster.
 ///

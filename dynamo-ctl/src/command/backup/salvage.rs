@@ -1,8 +1,8 @@
 //! Reads the selected keys from the intact parts of a backup, and accounts for the rest.
 
-use super::bucket_list::may_lack_buckets;
 use super::folder::{BackupDir, KeyLine, Manifest, Slice};
 use super::selection::Selection;
+use crate::cluster::bucket_list::may_lack_buckets;
 use crate::prelude::*;
 
 /// Reads a backup bucket by bucket.

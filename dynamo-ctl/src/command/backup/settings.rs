@@ -17,9 +17,9 @@ use super::compat::bucket_config;
 use super::differences::{Guarantee, bucket_flags};
 use super::folder::SavedBucket;
 use super::value_limit::ValueLimit;
-use crate::command::bucket::set::configure;
 use crate::dump::sibling::ImportSibling;
 use crate::prelude::*;
+use crate::settings::bucket::configure;
 
 /// A bucket's own limits on the size of a value and the number of siblings.
 type Limits = (Option<u64>, Option<u32>);

@@ -27,13 +27,14 @@ use self::measure::{FailureCount, Measurements, Recorder};
 use self::random::{Distribution, KeySampler, Sizes};
 use self::report::{BenchHead, BenchPlan, BenchProgress, rows};
 use self::timeline::Timeline;
+use crate::args::data_args::{Place, WriteArgs};
+use crate::bulk::pace;
+use crate::cluster::buckets::{known, map_with};
 use crate::command::bench::report::BenchRow;
-use crate::command::cert::authority::random;
-use crate::command::place::{Place, WriteArgs, known, map_with};
-use crate::dump::pace;
 use crate::prelude::*;
 use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
+use crate::random::random;
 
 /// The default of --concurrency in a closed loop.
 const CONCURRENCY_CLOSED: u32 = 64;

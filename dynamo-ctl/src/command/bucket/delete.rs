@@ -1,9 +1,9 @@
 //! `bucket delete`: deletes a bucket and its keys.
 
-use super::key_count::KeyCount;
-use crate::command::place::known;
+use crate::cluster::buckets::known;
 use crate::consent::{Confirm, announce};
 use crate::prelude::*;
+use crate::settings::key_count::KeyCount;
 
 /// Delete a bucket and all its keys.
 ///

@@ -5,7 +5,7 @@ use std::time::Instant;
 use shared::wire::status::Liveness;
 use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX};
 
-use crate::command::place::known;
+use crate::cluster::buckets::known;
 use crate::prelude::*;
 use crate::progress::{Display, Gauge, Mode, Progress};
 

@@ -1,12 +1,9 @@
 //! The `bucket` commands.
 
-pub(super) mod convert;
 mod delete;
-pub(super) mod key_count;
 mod largest;
 mod list;
 pub(super) mod set;
-pub(super) mod setting;
 mod show;
 
 use crate::subcommand::{Entry, group, subcommand};

@@ -1,20 +1,18 @@
 //! `bucket set`: creates a bucket, or changes how it is read and written.
 
-use shared::map::ConflictPolicy;
-use shared::quorum::Quorum;
 use shared::wire::admin::BucketExpects;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
-use crate::command::bucket::convert;
-use crate::command::bucket::setting::{Settings, check};
-use crate::command::deploy::bucket::describe;
-use crate::command::effects;
-use crate::command::place::unknown_bucket;
+use crate::args::bucket_settings::{Settings, check};
+use crate::cluster::buckets::unknown_bucket;
+use crate::cluster_file::bucket::describe;
 use crate::consent::announce;
 use crate::form::bucket::BucketForm;
-use crate::form::cluster::overlap_warning;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
+use crate::settings::bucket::{bucket_warnings, configure, require_support};
+use crate::settings::convert;
+use crate::settings::effects;
 
 /// Create a bucket, or change its settings.
 ///
@@ -98,7 +96,9 @@ impl Subcommand for BucketSet {
             let effect = format!("change bucket {}: {}", self.bucket, describe(Some(&old), &new));
             announce(&mut app.output, &map.name, &effect);
         }
-        warnings(id.map(|_| &old), &new, map.quorum).iter().for_each(|warning| app.output.note(warning));
+        bucket_warnings(id.map(|_| &old), &new, map.quorum)
+            .iter()
+            .for_each(|warning| app.output.note(warning));
         let cluster = members.settings().await?;
         let effects =
             effects::of(&members, &[[&old, &new].map(|bucket| effects::Settings(&cluster, bucket))]).await;
@@ -131,40 +131,6 @@ impl BucketSet {
     }
 }
 
-/// Creates or changes a bucket, and waits for the change to propagate. Returns the metadata version, the bucket's
-/// id, and whether it is new.
-pub(crate) async fn configure(
-    app: &mut App,
-    members: &Members,
-    name: &Name,
-    expects: BucketExpects,
-    patch: BucketConfigPatch,
-) -> Result<(u64, BucketId, bool), Stop> {
-    require_support(members, &patch)?;
-    let command = Command::ConfigureBucket { name: name.clone(), expects, patch: Box::new(patch) };
-    let Done::BucketSet { version, id, is_new } = members.command(app, &command, &["bucket list"]).await?
-    else {
-        return Err(unexpected_response().into());
-    };
-    members.await_propagation(app, version).await;
-    Ok((version, id, is_new))
-}
-
-pub(crate) fn require_support(members: &Members, patch: &BucketConfigPatch) -> Result<(), Problem> {
-    if patch.sets_collection_limits() {
-        members
-            .require(Feature::CollectionLimits, "collection limits need a finished upgrade to release 0.4")?;
-    }
-    if patch.local_conditions.is_some() {
-        members.require(Feature::SiteFailover, "local conditions need a finished upgrade to release 0.6")?;
-    }
-    if (patch.quota_bytes, patch.quota_keys, patch.linearizable) == (None, None, None) {
-        return Ok(());
-    }
-    let error = "quotas and linearizable buckets need a finished upgrade to release 0.3";
-    members.require(Feature::ControlRequests, error)
-}
-
 /// Machine-readable result of `bucket set`.
 #[derive(Debug, Serialize)]
 struct BucketChange {
@@ -193,26 +159,4 @@ impl BucketChange {
         };
         std::iter::once(what.to_owned()).chain(settings).collect()
     }
-}
-
-/// The consequences of a change that are easy to overlook. `old` is `None` for a new bucket.
-pub(crate) fn warnings(old: Option<&BucketConfig>, new: &BucketConfig, cluster: Quorum) -> Vec<String> {
-    let overlap = overlap_warning(cluster.n(), new.r.unwrap_or(cluster.r()), new.w.unwrap_or(cluster.w()));
-    let mut warnings = Vec::from_iter(overlap.filter(|_| !new.linearizable));
-    let is_lww = |bucket: &BucketConfig| bucket.conflict_policy == ConflictPolicy::Lww;
-    if is_lww(new) && !old.is_some_and(is_lww) {
-        warnings.push(
-            "lww keeps only the newest of concurrent writes, by the nodes' clocks; the others are lost"
-                .into(),
-        );
-    }
-    if new.local_conditions && !old.is_some_and(|old| old.local_conditions) {
-        warnings.push("with local conditions, each site can grant the same lock, and of two sites' concurrent changes to one value only the later is kept".into());
-    }
-    let for_writes =
-        |bucket: &BucketConfig| (bucket.conflict_policy, bucket.time_to_live_ms, bucket.value_bytes_max);
-    if old.is_some_and(|old| for_writes(old) != for_writes(new)) {
-        warnings.push("the change applies to new writes only; existing values are not affected".into());
-    }
-    warnings
 }

@@ -1,7 +1,7 @@
 //! `bucket show`: one bucket, with where each setting comes from.
 
 use super::list::usage;
-use crate::command::place::unknown_bucket;
+use crate::cluster::buckets::unknown_bucket;
 use crate::form::bucket::BucketForm;
 use crate::prelude::*;
 

@@ -4,8 +4,8 @@ use dynamo_transport::authority::{AuthorityInfo, describe, names_of};
 use dynamo_transport::{Clock, Identity, Window};
 use shared::id::ClusterId;
 
-use crate::command::cert::authority::read_pem;
-use crate::command::cert::expiry;
+use crate::authority::expiry;
+use crate::authority::read_pem;
 use crate::command::cert::report::{CertificateOutput, not_an_identity};
 use crate::prelude::*;
 

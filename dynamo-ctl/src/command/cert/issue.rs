@@ -1,15 +1,14 @@
 //! `cert issue`: a certificate for a node, an administrator, an operator, a client or a reader.
 
-use std::net::IpAddr;
-
 use clap::ValueEnum;
 use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
 
-use crate::command::cert::authority::{authority, random, read_pem, refuse_to_replace, window};
-use crate::command::cert::node_ids::NodeIds;
-use crate::command::cert::passphrase::PassphraseArgs;
+use crate::authority::node_ids::NodeIds;
+use crate::authority::passphrase::PassphraseArgs;
+use crate::authority::{authority, parse_san, read_pem, refuse_to_replace, window};
 use crate::command::cert::report::CertificateOutput;
 use crate::prelude::*;
+use crate::random::random;
 
 /// Issue a certificate.
 ///
@@ -149,16 +148,4 @@ fn check_existing_ca(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool, 
         let refused = Problem::new(Exit::Refused, "exists", error).because("nothing was written");
         refused.with_hint("choose another directory, or move the existing file")
     })
-}
-
-/// Accepts only a host name or an IP address, so that a SAN cannot be mistaken for the certificate's
-/// identity.
-pub(in crate::command) fn parse_san(text: &str) -> Result<String, String> {
-    let is_address = text.parse::<IpAddr>().is_ok();
-    let is_allowed =
-        |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '*');
-    if is_address || (!text.is_empty() && text.len() <= 253 && text.chars().all(is_allowed)) {
-        return Ok(text.to_owned());
-    }
-    Err("expected a host name or an IP address".to_owned())
 }

@@ -1,18 +1,13 @@
 //! The subcommands of `dynamo-ctl cert`.
 
-pub(super) mod authority;
-pub(crate) mod expiry;
 pub(super) mod init;
 mod inspect;
 pub(super) mod issue;
-pub(super) mod node_ids;
-pub(super) mod passphrase;
 mod renew;
 mod renew_nodes;
 mod report;
 mod retire;
 pub(crate) mod revoke;
-mod sealed;
 
 use crate::subcommand::{Entry, group, subcommand};
 

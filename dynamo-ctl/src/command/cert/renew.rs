@@ -3,8 +3,8 @@
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 
-use crate::command::cert::authority::{authority, cluster_label, read_pem, window};
-use crate::command::cert::passphrase::PassphraseArgs;
+use crate::authority::passphrase::PassphraseArgs;
+use crate::authority::{authority, cluster_label, read_pem, window};
 use crate::command::cert::renew_nodes;
 use crate::command::cert::report::{CertificateOutput, not_an_identity};
 use crate::consent::announce;

@@ -5,10 +5,10 @@ use dynamo_transport::{Authority, Clock, Identity, Subject, credentials};
 use shared::wire::Plane;
 use shared::wire::node::RenewalRequest;
 
-use super::authority::{read_pem, window};
-use super::expiry;
-use super::node_ids::NodeIds;
-use crate::command::node::config::fetch;
+use crate::authority::expiry;
+use crate::authority::node_ids::NodeIds;
+use crate::authority::{read_pem, window};
+use crate::cluster::node_config::fetch;
 use crate::consent::announce;
 use crate::prelude::*;
 

@@ -3,7 +3,7 @@
 use dynamo_transport::authority::{AuthorityInfo, describe};
 use dynamo_transport::{Authority, files};
 
-use crate::command::cert::authority::{ca_paths, cluster_label, read_pem};
+use crate::authority::{ca_paths, cluster_label, read_pem};
 use crate::consent::announce;
 use crate::prelude::*;
 

@@ -4,9 +4,10 @@ use dynamo_transport::{Identity, serial_in_certificate};
 use shared::wire::admin::RevokedCertificate;
 use shared::wire::status::Whoami;
 
-use crate::command::cert::authority::read_pem;
+use crate::authority::read_pem;
 use crate::command::cert::report::not_an_identity;
 use crate::consent::{Confirm, announce};
+use crate::form::revoked::RevokedRow;
 use crate::prelude::*;
 
 /// Revoke a certificate permanently.
@@ -213,34 +214,4 @@ impl Subcommand for CertListRevoked {
         app.output.list("revoked", (), items)?;
         Ok(Exit::Ok)
     }
-}
-
-/// A revoked certificate.
-#[derive(Debug, Serialize)]
-pub(crate) struct RevokedRow {
-    serial: String,
-    holder: Option<String>,
-    revoked: String,
-    by: String,
-}
-
-impl RevokedRow {
-    pub(crate) fn new(revoked: &shared::wire::cluster::Revoked) -> Self {
-        Self {
-            serial: revoked.serial.clone(),
-            holder: revoked.holder.clone(),
-            revoked: format_timestamp(revoked.at_ms),
-            by: revoked.by.clone(),
-        }
-    }
-}
-
-impl Item for RevokedRow {
-    const KIND: &str = "certificate";
-    const COLUMNS: &[Column<Self>] = &[
-        Column::new("SERIAL", |row| cell(&row.serial)),
-        Column::new("HOLDER", |row| or_dash(row.holder.as_ref())),
-        Column::new("REVOKED", |row| cell(&row.revoked)),
-        Column::new("BY", |row| cell(&row.by)),
-    ];
 }

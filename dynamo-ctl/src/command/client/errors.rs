@@ -2,8 +2,8 @@
 
 use dynamo_client::clients::merge_errors;
 
-use super::reports::{Head, Reports};
-use super::{Who, is_selected};
+use crate::args::clients::{Who, is_selected};
+use crate::cluster::reports::{Head, Reports};
 use crate::prelude::*;
 
 /// List the errors that clients get, by code, bucket and Redis command.

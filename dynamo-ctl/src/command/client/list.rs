@@ -7,8 +7,8 @@ use clap::ValueEnum;
 use dynamo_client::clients::merge_errors;
 use shared::wire::clients::{ClientId, ClientStats};
 
-use super::Who;
-use super::reports::{Head, Reports};
+use crate::args::clients::Who;
+use crate::cluster::reports::{Head, Reports};
 use crate::prelude::*;
 use crate::units::micros_short;
 

@@ -2,11 +2,7 @@
 
 mod errors;
 mod list;
-pub(super) mod reports;
 
-use shared::wire::clients::ClientId;
-
-use crate::prelude::*;
 use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
@@ -14,30 +10,3 @@ pub(super) const GROUP: Entry = group(
     "Show which applications cause load and errors",
     &[subcommand::<list::ClientList>("list"), subcommand::<errors::ClientErrorList>("errors")],
 );
-
-/// The fields that name a client. Those that a row sums over are null.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub(super) struct Who {
-    pub(super) client: Option<String>,
-    pub(super) address: Option<String>,
-    pub(super) protocol: Option<&'static str>,
-}
-
-impl From<&ClientId> for Who {
-    fn from(id: &ClientId) -> Self {
-        Self {
-            client: Some(id.credential.to_string()),
-            address: id.address.map(|address| address.to_string()),
-            protocol: Some(id.port.as_str()),
-        }
-    }
-}
-
-/// Whether `--client` selects a client: by its name, with or without the kind, or by its address.
-pub(super) fn is_selected(id: &ClientId, wanted: Option<&str>) -> bool {
-    wanted.is_none_or(|wanted| {
-        id.credential.name().is_some_and(|name| name.as_str() == wanted)
-            || id.credential.to_string() == wanted
-            || wanted.parse().is_ok_and(|address| id.address == Some(address))
-    })
-}

@@ -2,7 +2,7 @@
 
 use shared::wire::background::BackgroundSettings;
 
-use crate::command::bucket::setting::bad_setting;
+use crate::args::bucket_settings::bad_setting;
 use crate::prelude::*;
 
 #[derive(Debug, Default, PartialEq, Args)]

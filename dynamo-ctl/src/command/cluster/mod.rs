@@ -1,7 +1,9 @@
 //! The subcommands of `dynamo-ctl cluster`.
 
 mod background;
+mod export;
 pub(super) mod init;
+mod prepare;
 pub(super) mod set;
 mod show;
 
@@ -11,9 +13,9 @@ pub(super) const GROUP: Entry = group(
     "cluster",
     "Create a cluster, and show or change its settings",
     &[
-        subcommand::<super::deploy::prepare::ClusterPrepare>("prepare"),
+        subcommand::<prepare::ClusterPrepare>("prepare"),
         subcommand::<init::ClusterInit>("init"),
-        subcommand::<super::deploy::export::ClusterExport>("export"),
+        subcommand::<export::ClusterExport>("export"),
         subcommand::<show::ClusterShow>("show"),
         subcommand::<set::ClusterSet>("set"),
     ],

@@ -7,13 +7,14 @@ use shared::wire::replication::PlanQuery;
 use shared::wire::settings::ClusterConfig;
 
 use super::background::BackgroundArgs;
-use crate::command::bucket::setting::{bad_setting, check_quorums, value_limit};
-use crate::command::effects::{self, Settings};
-use crate::command::plan::staging::stage_all;
+use crate::args::bucket_settings::{bad_setting, check_quorums, value_limit};
 use crate::consent::announce;
-use crate::form::cluster::{SettingsForm, overlap_warning};
+use crate::form::cluster::SettingsForm;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
+use crate::settings::defaults::{cluster_warnings, require_local_quorums};
+use crate::settings::effects::{self, Settings};
+use crate::staging::stage_all;
 
 /// Change the cluster's settings, which buckets and requests may override.
 ///
@@ -148,7 +149,7 @@ impl Subcommand for ClusterSet {
                 &format!("change {}", change.after.changes_since(&change.before)),
             );
         }
-        warnings(n, &before, &after).iter().for_each(|warning| app.output.note(warning));
+        cluster_warnings(n, &before, &after).iter().for_each(|warning| app.output.note(warning));
         let buckets = members.buckets().await?;
         let changes: Vec<_> =
             buckets.values().map(|bucket| [Settings(&before, bucket), Settings(&after, bucket)]).collect();
@@ -242,11 +243,6 @@ fn replicas_flag(local_quorums: bool) -> &'static str {
     if local_quorums { "--replicas-per-zone" } else { "--replicas" }
 }
 
-pub(in crate::command) fn require_local_quorums(members: &Members) -> Result<(), Problem> {
-    let error = "replicas per zone need a finished upgrade to release 0.5; nothing was changed";
-    members.require(Feature::LocalQuorums, error)
-}
-
 /// Checks that replicas per zone can be turned on or off.
 fn check_switch(members: &Members, replicas: u8, local_quorums: bool) -> Result<(), Problem> {
     require_local_quorums(members)?;
@@ -306,22 +302,6 @@ impl SettingsChange {
         };
         std::iter::once(what).chain(self.after.lines_since(&self.before)).collect()
     }
-}
-
-/// The consequences of a change that are easy to overlook.
-pub(in crate::command) fn warnings(n: u8, before: &ClusterConfig, after: &ClusterConfig) -> Vec<String> {
-    let mut warnings = Vec::from_iter(overlap_warning(n, after.r, after.w));
-    if after.w > before.w || after.r < before.r {
-        warnings.push(
-            "earlier writes may be on too few replicas for the new quorums; run `dynamo-ctl repair start`"
-                .into(),
-        );
-    }
-    if after.durability == Durability::Buffered && before.durability != Durability::Buffered {
-        warnings
-            .push("with buffered durability, a power failure can lose recently acknowledged writes".into());
-    }
-    warnings
 }
 
 #[cfg(test)]

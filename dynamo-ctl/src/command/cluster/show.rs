@@ -6,9 +6,9 @@ use shared::wire::background::BackgroundSettings;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::settings::ClusterConfig;
 
-use crate::command::cert::revoke::RevokedRow;
-use crate::command::transfer::limits::line as limits_in_words;
 use crate::form::replication::{QuorumForm, ReplicationForm, per_zone};
+use crate::form::revoked::RevokedRow;
+use crate::form::transfer::limits_line;
 use crate::prelude::*;
 
 /// Show the cluster's members, buckets and settings.
@@ -106,7 +106,7 @@ fn document(
         ),
     ];
     lines.extend(replication.lines());
-    lines.push(format!("transfers: {}", limits_in_words(view.limits)));
+    lines.push(format!("transfers: {}", limits_line(view.limits)));
     lines.extend(background.map(|settings| {
         format!(
             "background work: {}% to {}% of the time, pacing target {}ms (p99)",

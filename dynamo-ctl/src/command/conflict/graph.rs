@@ -121,8 +121,8 @@ fn label(sibling: &SiblingForm) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
+    use crate::tests::siblings;
 
     fn drawn(got: &Got, glyphs: Glyphs) -> String {
         let map = crate::form::sample::map();
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn siblings_descend_from_replaced_versions() {
-        let mut got = sample::got(&[Some(b"milk"), None]);
+        let mut got = siblings::got(&[Some(b"milk"), None]);
         assert_eq!(drawn(&got, BOXES), "[...] ┬─▶ 1 (node-1, 1)  value\n      └─▶ 2 (node-2, 1)  deletion");
         assert_eq!(drawn(&got, ASCII), "[...] +-> 1 (node-1, 1)  value\n      +-> 2 (node-2, 1)  deletion");
         got.clock.push(ClockEntry { actor: 3, node: Some(shared::id::NodeId(3)), counter: 9, wall_ms: 0 });
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_write_without_a_context_descends_from_nothing() {
-        let mut got = sample::got(&[Some(b"milk"), Some(b"eggs")]);
+        let mut got = siblings::got(&[Some(b"milk"), Some(b"eggs")]);
         got.siblings[1].circumstances.blind = true;
         assert_eq!(drawn(&got, BOXES), "[...] ──▶ 1 (node-1, 1)  value\n[]    ──▶ 2 (node-2, 1)  value");
         got.siblings[0].circumstances.blind = true;

@@ -3,8 +3,9 @@
 use futures_util::{StreamExt, stream};
 use shared::wire::conflict::ConflictsAsked;
 
-use super::survey::{Filters, Survey, Surveyor};
-use crate::command::place::{KeyLines, continuation_flags};
+use super::filters::Filters;
+use crate::args::data_args::{KeyLines, continuation_flags};
+use crate::cluster::conflicts::{Survey, Surveyor};
 use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;

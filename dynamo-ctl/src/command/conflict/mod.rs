@@ -3,6 +3,7 @@
 mod columns;
 mod diff;
 mod excerpt;
+pub(crate) mod filters;
 mod graph;
 mod gzip;
 mod json;
@@ -10,16 +11,11 @@ mod list;
 mod prose;
 mod read;
 mod resolve;
-#[cfg(test)]
-pub(crate) mod sample;
 mod show;
 mod stats;
-mod survey;
 mod tracker;
 mod view;
 mod watch;
-
-pub(super) use survey::any_in;
 
 use crate::subcommand::{Entry, group, subcommand};
 

@@ -71,12 +71,12 @@ impl TracedRead {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
+    use crate::tests::siblings;
 
     #[test]
     fn siblings_are_attributed_to_replicas_by_dot() {
-        let got = sample::got(&[Some(b"milk"), Some(b"eggs")]);
+        let got = siblings::got(&[Some(b"milk"), Some(b"eggs")]);
         let answered = |node: u64, dots: &[ClockEntry]| TraceEvent {
             at_us: 10,
             node: NodeId(node),

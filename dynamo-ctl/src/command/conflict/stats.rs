@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use shared::wire::conflict::Cause;
 
-use super::survey::{Filters, Surveyor};
+use super::filters::Filters;
+use crate::cluster::conflicts::Surveyor;
 use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
 
@@ -186,10 +187,10 @@ fn lines(counted: &Count, all_responded: bool) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::tests::siblings;
 
     #[test]
     fn every_key_is_in_one_class_of_each_kind() {
@@ -202,7 +203,7 @@ mod tests {
             (1000, u64::MAX, Cause::TruncatedClock),
         ] {
             let bucket = if siblings < 8 { "carts" } else { "users" }.to_owned();
-            counted.take(&ConflictForm { bucket, siblings, cause, age_ms, ..sample::conflict() });
+            counted.take(&ConflictForm { bucket, siblings, cause, age_ms, ..siblings::conflict() });
         }
         let rows = counted.rows();
         for by in ["bucket", "cause", "age", "siblings"] {

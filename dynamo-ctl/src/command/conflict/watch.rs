@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use super::survey::{Coverage, Filters, Surveyor};
+use super::filters::Filters;
 use super::tracker::{ConflictTracker, Transition, TransitionKind};
-use crate::command::place::KeyLines;
+use crate::args::data_args::KeyLines;
+use crate::cluster::conflicts::{Coverage, Surveyor};
 use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;

@@ -6,12 +6,12 @@ use shared::map::Bucket;
 use shared::token::Token;
 
 use super::{Delete, selection};
-use crate::command::audit::record_deletion;
-use crate::command::backup::throttle::Throttle;
-use crate::command::place::{known, map_with};
+use crate::bulk::audit::record_deletion;
+use crate::bulk::throttle::Throttle;
+use crate::cluster::buckets::{known, map_with};
+use crate::cluster::site_lag::SiteLag;
 use crate::consent::{announce, confirm_on_tty};
 use crate::prelude::*;
-use crate::site_lag::SiteLag;
 
 /// Abort after this many failures, since the cause is then unlikely to be specific to the keys.
 const FAILURES_MAX: u64 = 100;

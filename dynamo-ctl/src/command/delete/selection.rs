@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use dynamo_client::{Client, ScanOptions};
 
 use crate::app::Origin;
-use crate::command::key_list::{self, ListFormat, Reading};
-use crate::command::place::Place;
+use crate::args::data_args::Place;
+use crate::args::key_list::{self, ListFormat, Reading};
 use crate::prelude::*;
 
 /// The distinct keys of the command line.

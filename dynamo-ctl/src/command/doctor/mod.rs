@@ -7,10 +7,10 @@ mod thresholds;
 use dynamo_client::findings::{Adjustment, Check, Criteria, Diagnosis, Severity};
 
 use self::thresholds::Overrides;
-use crate::checkup;
+use crate::cluster::checkup;
+use crate::cluster::survey::{STATUS_TIMEOUT, Survey};
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::survey::{STATUS_TIMEOUT, Survey};
 
 /// Diagnose problems and suggest commands to fix them.
 ///

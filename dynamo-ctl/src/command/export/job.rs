@@ -19,11 +19,11 @@ use tokio::sync::mpsc::{self, Sender};
 use tokio::time::sleep_until;
 
 use super::source::Source;
+use crate::bulk::pace::RateLimiter;
+use crate::bulk::window::Window;
 use crate::dump::line::{self, RecordOut};
-use crate::dump::pace::RateLimiter;
 use crate::dump::resp;
 use crate::dump::sibling::SiblingOut;
-use crate::dump::window::Window;
 
 /// A unit of work for a reader.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -18,18 +18,20 @@ use self::resume::ExportCheckpoint;
 use self::sink::{Counters, ExportOutcome, Sink};
 use self::source::Source;
 use crate::app::Origin;
-use crate::command::backup::bucket_list;
-use crate::command::cert::authority::random;
-use crate::command::place::{Place, ReadArgs, known};
+use crate::args::data_args::{Place, ReadArgs};
+use crate::bulk::checkpoint;
+use crate::bulk::flow::ThroughputMeter;
+use crate::bulk::pace;
+use crate::bulk::window::Window;
+use crate::cluster::bucket_list;
+use crate::cluster::buckets::known;
+use crate::cluster::site_lag::SiteLag;
 use crate::dump::databases::RedisPort;
-use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::Header;
-use crate::dump::window::Window;
-use crate::dump::{checkpoint, pace};
 use crate::output::{Format, Shape};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
-use crate::site_lag::SiteLag;
+use crate::random::random;
 use crate::stdio;
 
 /// Maximum pages queued for the sink.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use dynamo_transport::files;
 
-use crate::dump::checkpoint;
+use crate::bulk::checkpoint;
 use crate::exit::Exit;
 use crate::problem::Problem;
 

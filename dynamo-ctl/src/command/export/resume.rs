@@ -10,9 +10,10 @@ use shared::key::Key;
 
 use super::ExportFormat;
 use super::job::Job;
+use crate::bulk::checkpoint;
+use crate::bulk::ranges::Ranges;
 use crate::dump::line::{self, Header};
-use crate::dump::ranges::Ranges;
-use crate::dump::{checkpoint, resp};
+use crate::dump::resp;
 use crate::problem::{Problem, SCHEMA};
 use crate::text::JsonBytes;
 

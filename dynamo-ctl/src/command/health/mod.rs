@@ -2,20 +2,19 @@
 
 mod report;
 mod risk;
-pub(super) mod stop;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::findings::Check;
 use dynamo_client::health::sites::Sites;
-use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums};
-use shared::token::PartitionId;
-use shared::wire::cluster::{NodeView, RingView, Status};
+use dynamo_client::health::{Demand, PartitionHealth, Quorums};
+use shared::wire::cluster::RingView;
 
-use crate::command::place::unknown_bucket;
-use crate::lookup;
+use crate::cluster::buckets::unknown_bucket;
+use crate::cluster::health::{NodeFacts, facts, partition_health};
+use crate::cluster::survey::{STATUS_TIMEOUT, Survey, outline};
+use crate::members::lookup;
 use crate::prelude::*;
-use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 
 /// Count the partitions that have a quorum for reads and writes.
 ///
@@ -59,25 +58,6 @@ struct Scenario {
     backlog: BTreeMap<NodeId, u64>,
     /// The members that may hold every copy of an acknowledged write, given the simulated losses.
     sole_holders: BTreeSet<NodeId>,
-}
-
-/// The state of one member.
-struct NodeFacts {
-    view: NodeView,
-    presence: Presence,
-    /// Whether the node's loss is simulated.
-    is_lost: bool,
-    /// Partitions awaiting anti-entropy, where the node's "not found" does not count towards R but its values
-    /// do.
-    uncompared: u32,
-    /// Partitions whose data the node has lost and not yet rebuilt.
-    lacking: BTreeSet<PartitionId>,
-    /// Whether the node lost its votes on the cluster metadata.
-    lacks_votes: bool,
-    /// Why the node rejects writes although it is up.
-    refuses_writes: Option<String>,
-    /// Why the node is unreachable.
-    error: Option<String>,
 }
 
 impl Subcommand for Health {
@@ -132,36 +112,6 @@ impl Health {
     }
 }
 
-/// The reason given for a node that responds but counts as down.
-pub(super) const CUT_OFF: &str = "it responds to this host, but is cut off from its peers";
-
-/// The state of each member according to the survey, with the `lost` ones marked as down.
-fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
-    let members = survey.nodes.iter().zip(&survey.snapshot.nodes).map(|(view, known)| {
-        let (is_lost, presence) = (lost.contains(&view.node), survey.snapshot.presence(view.node));
-        let error = known
-            .observed
-            .as_ref()
-            .err()
-            .cloned()
-            .or_else(|| survey.is_cut_off(view.node).then(|| CUT_OFF.to_owned()));
-        let mut node = NodeFacts::down(view.clone(), is_lost, error);
-        if !is_lost && !survey.isolated.contains(&view.node) {
-            node.presence = presence;
-        }
-        if let (Ok(status), None) = (&known.observed, &node.error) {
-            let lacking = u32::try_from(status.lacking.len()).unwrap_or(u32::MAX);
-            node.uncompared =
-                status.partitions_owned.saturating_sub(status.partitions_compared).saturating_sub(lacking);
-            node.lacking = status.lacking.iter().copied().collect();
-            node.lacks_votes = status.lacks_votes;
-            node.refuses_writes = status.store.refuses_writes.clone().filter(|_| !is_lost);
-        }
-        node
-    });
-    members.collect()
-}
-
 /// A late acknowledgement leaves a hint for a moment, which is no backlog.
 const BACKLOG_AGE_MIN_MS: u64 = 5_000;
 
@@ -181,22 +131,6 @@ fn backlog(survey: &Survey) -> BTreeMap<NodeId, u64> {
     behind.collect()
 }
 
-fn partition_health(
-    ring: &RingView,
-    nodes: &[NodeFacts],
-    sites: &Sites,
-    quorums: Quorums,
-    demand: Demand,
-) -> Vec<PartitionHealth> {
-    let members: Vec<NodeId> = nodes.iter().map(|node| node.view.node).collect();
-    let known = |node: NodeId| nodes.iter().find(|known| known.view.node == node);
-    let presence = |node: NodeId| known(node).map_or(Presence::Down, |known| known.presence);
-    let lacks = |node: NodeId, partition: PartitionId| {
-        known(node).is_some_and(|known| known.lacking.contains(&partition))
-    };
-    sites.partitions(quorums, &ring.partitions, &members, presence, lacks, demand)
-}
-
 impl Scenario {
     fn partitions(&self) -> Vec<PartitionHealth> {
         partition_health(&self.ring, &self.nodes, &self.sites, self.quorums, self.demand)
@@ -205,30 +139,5 @@ impl Scenario {
     fn name_of(&self, node: NodeId) -> String {
         let known = self.nodes.iter().find(|known| known.view.node == node);
         known.map_or_else(|| node.to_string(), |known| known.view.name.to_string())
-    }
-}
-
-/// How many of the members that vote on metadata changes are up, and how many there are.
-fn voters(nodes: &[NodeFacts]) -> (usize, usize) {
-    let voters = || nodes.iter().filter(|node| matches!(node.view.status, Status::Active | Status::Leaving));
-    let up = || voters().filter(|node| node.presence != Presence::Down);
-    // Lost votes do not matter if every voter responds.
-    let are_all_up = up().count() == voters().count();
-    (up().filter(|node| are_all_up || !node.lacks_votes).count(), voters().count())
-}
-
-impl NodeFacts {
-    fn down(view: NodeView, is_lost: bool, error: Option<String>) -> Self {
-        let lacking = BTreeSet::new();
-        Self {
-            view,
-            presence: Presence::Down,
-            is_lost,
-            uncompared: 0,
-            lacking,
-            lacks_votes: false,
-            refuses_writes: None,
-            error,
-        }
     }
 }

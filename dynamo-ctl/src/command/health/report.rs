@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use dynamo_client::health::{PartitionHealth, Presence, Service};
 
-use super::{Scenario, voters};
+use super::Scenario;
+use crate::cluster::health::voters;
 use crate::form::replication::per_zone;
 use crate::prelude::*;
 
@@ -202,11 +203,11 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
 }
 
 fn zones(scenario: &Scenario, all: &[PartitionHealth]) -> Vec<Zone> {
-    let mut zones: BTreeMap<&str, Vec<&super::NodeFacts>> = BTreeMap::new();
+    let mut zones: BTreeMap<&str, Vec<&crate::cluster::health::NodeFacts>> = BTreeMap::new();
     for node in &scenario.nodes {
         zones.entry(node.view.zone.as_str()).or_default().push(node);
     }
-    let zone = |(zone, nodes): (&str, Vec<&super::NodeFacts>)| {
+    let zone = |(zone, nodes): (&str, Vec<&crate::cluster::health::NodeFacts>)| {
         let up: Vec<NodeId> =
             nodes.iter().filter(|node| node.presence != Presence::Down).map(|node| node.view.node).collect();
         let is_live = |partition: &&PartitionHealth| partition.owners.iter().any(|owner| up.contains(owner));
@@ -361,8 +362,8 @@ mod tests {
     use dynamo_client::health::{Demand, Quorums};
     use shared::quorum::Quorum;
 
-    use super::super::NodeFacts;
     use super::*;
+    use crate::cluster::health::NodeFacts;
     use crate::form::sample;
     use crate::output::Format;
     use crate::output::tests::captured;

@@ -6,8 +6,8 @@ use dynamo_client::health::Presence;
 use shared::risk::{self, Holder, Standing};
 use shared::wire::cluster::{NodeView, Status};
 
+use crate::cluster::survey::Survey;
 use crate::prelude::*;
-use crate::survey::Survey;
 
 pub(super) fn sole_holders(survey: &Survey, lost: &[NodeId]) -> BTreeSet<NodeId> {
     if lost.is_empty() {

@@ -7,7 +7,7 @@ use shared::wire::cluster::Status;
 use shared::wire::hint::{HintsKept, HintsView};
 use shared::wire::status::Liveness;
 
-use crate::command::repair::scope::partial_failure;
+use crate::cluster::partial::partial_failure;
 use crate::prelude::*;
 
 /// The hint reports of the queried nodes.

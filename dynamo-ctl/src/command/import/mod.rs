@@ -1,16 +1,10 @@
 //! `import`: JSON, CSV, TSV or the keys of a Redis server into the cluster.
 
-pub(super) mod apply;
-pub(super) mod batches;
 mod input;
-pub(super) mod policy;
 mod redis;
 mod repeats;
-mod replace;
 mod resume;
 mod tally;
-mod undo;
-pub(super) mod writes;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -21,23 +15,26 @@ use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::wire::settings::BucketConfig;
 use tokio::time::{interval, sleep_until};
 
-use self::apply::{ImportLine, ImportOptions, LineResult};
-use self::batches::Batches;
 #[cfg(fuzzing)]
 pub use self::input::fuzz;
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, RawRecord};
-use self::policy::{Policy, PolicyArgs};
 use self::redis::RedisArgs;
 use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
-use crate::command::place::{WriteArgs, bucket_configs, known, linearizable_of, unknown_bucket};
+use crate::args::data_args::WriteArgs;
+use crate::bulk::apply::{self, ImportLine, ImportOptions, LineResult};
+use crate::bulk::batches::Batches;
+use crate::bulk::checkpoint;
+use crate::bulk::flow::ThroughputMeter;
+use crate::bulk::pace::{self, RateLimiter};
+use crate::bulk::policy::{self, Policy, PolicyArgs};
+use crate::bulk::replace;
+use crate::bulk::window::DEFAULT_CONCURRENCY;
+use crate::bulk::writes;
+use crate::cluster::buckets::{bucket_configs, known, linearizable_of, unknown_bucket};
 use crate::consent::announce;
-use crate::dump::checkpoint;
-use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::{self, Header, Line, Record};
-use crate::dump::pace::{self, RateLimiter};
-use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 use crate::remote::{IMPORT_SOURCE, is_redis_url};
@@ -200,7 +197,7 @@ impl Subcommand for Import {
         tally.print(&mut app.output)?;
         if tally.summary.repeated > 0 && tally.summary.failed == 0 {
             let lines = count(tally.summary.repeated, "line");
-            app.output.note(&format!("the input repeats keys in {lines}; {}", repeats::HINT));
+            app.output.note(&format!("the input repeats keys in {lines}; {}", apply::REPEATED_KEY_HINT));
         }
         if was_finished && end.is_none() && tally.summary.lines == 0 {
             app.output.note("this import is already complete; nothing was written");

@@ -8,8 +8,6 @@ use crate::prelude::*;
 /// Keys that are remembered, in about 36 MiB. Later lines are still compared with them.
 const KEYS_MAX: usize = 3_000_000;
 
-pub(super) const HINT: &str = "if these lines are different items, build the key from all of their key fields; `man dynamo-ctl-import` shows a composite key";
-
 /// Hashes of the keys so far. A collision changes only a message and a count.
 #[derive(Default)]
 pub(super) struct Repeats(HashSet<u64>);

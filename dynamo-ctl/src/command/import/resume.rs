@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 
-use super::policy::Policy;
-use crate::dump::checkpoint;
-use crate::dump::ranges::Ranges;
+use crate::bulk::checkpoint;
+use crate::bulk::policy::Policy;
+use crate::bulk::ranges::Ranges;
 use crate::problem::{Problem, SCHEMA};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,11 +2,11 @@
 
 use std::time::Instant;
 
-use super::apply::LineResult;
-use super::policy::LineOutcome;
 use super::resume::ImportCheckpoint;
-use crate::dump::checkpoint;
-use crate::dump::flow::Totals;
+use crate::bulk::apply::LineResult;
+use crate::bulk::checkpoint;
+use crate::bulk::flow::Totals;
+use crate::bulk::policy::LineOutcome;
 use crate::dump::line::{End, Header};
 use crate::output::Format;
 use crate::prelude::*;

@@ -9,9 +9,9 @@ use dynamo_client::types::{Element, Inspection};
 
 use self::entries::EntryRow;
 use self::replicas::{ReplicaRow, StoredRecord};
-use crate::command::get::not_found;
-use crate::command::place::{KeyLocation, Place};
-use crate::command::types::totals::warn;
+use crate::args::data_args::{KeyLocation, Place};
+use crate::data::read::not_found;
+use crate::data::types::totals::warn;
 use crate::output::fitted;
 use crate::prelude::*;
 

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_client::census::patience;
 use futures_util::future::join_all;
-use shared::wire::control::FromReport;
 use shared::wire::node::{ConfigurationReport, Setting};
 
-use crate::command::client::reports::Head;
+use crate::cluster::node_config::fetch;
+use crate::cluster::reports::Head;
 use crate::prelude::*;
 
 /// Show a node's effective configuration, or where nodes differ.
@@ -108,17 +107,6 @@ fn selected<'a>(members: &'a Members, node: Option<&NodeRef>) -> Result<Vec<&'a 
     };
     nodes.sort_by_key(|node| &node.name);
     Ok(nodes)
-}
-
-/// Queries one node, and waits only briefly if it is known to be down.
-pub(in crate::command) async fn fetch<T: FromReport>(
-    members: &Members,
-    node: &NodeView,
-    query: &Query,
-    timeout: Duration,
-) -> Result<T, Problem> {
-    let observer = members.observer().clone().with_timeout(patience(node.liveness, timeout));
-    observer.fetch(node.address, query).await.map_err(|error| node_error(&node.name, error))
 }
 
 /// One row for each distinct state of a setting.

@@ -8,12 +8,12 @@ use shared::wire::checkup::StartCheck;
 use shared::wire::cluster::Status;
 use shared::wire::node::NodeReport;
 
-use crate::command::health::stop::{QuorumLoss, if_stopped};
+use crate::cluster::health::stop::{QuorumLoss, if_stopped};
+use crate::cluster::survey::{STATUS_TIMEOUT, Survey};
 use crate::consent::announce;
-use crate::lookup;
+use crate::members::lookup;
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::survey::{STATUS_TIMEOUT, Survey};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

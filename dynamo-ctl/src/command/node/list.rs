@@ -5,7 +5,7 @@ use shared::wire::replication::ReplicationReport;
 
 use crate::form::node::NodeForm;
 use crate::form::replication::ReplicationForm;
-use crate::lookup;
+use crate::members::lookup;
 use crate::prelude::*;
 
 /// List members and nodes waiting to join.

@@ -8,14 +8,14 @@ use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
-use crate::command::op::wait::WaitArgs;
-use crate::command::plan::one_step::{Consent, OneStep};
-use crate::command::plan::report;
-use crate::command::plan::staging::{plan_with, stage};
 use crate::consent::{Confirm, announce};
 use crate::form::change::StagedForm;
-use crate::lookup;
+use crate::members::lookup;
+use crate::operation::WaitArgs;
 use crate::prelude::*;
+use crate::staging::one_step::{Consent, OneStep};
+use crate::staging::report;
+use crate::staging::{plan_with, stage};
 
 const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::OperationFailed]];
 

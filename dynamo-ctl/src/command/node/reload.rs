@@ -2,7 +2,7 @@
 
 use shared::wire::node::ConfigurationReport;
 
-use super::config::fetch;
+use crate::cluster::node_config::fetch;
 use crate::prelude::*;
 
 /// Reload a node's configuration file and certificates, as SIGHUP does.

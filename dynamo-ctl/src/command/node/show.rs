@@ -2,10 +2,10 @@
 
 use shared::wire::cluster::Status;
 
-use super::config::fetch;
 use super::detail::Detail;
+use crate::cluster::node_config::fetch;
 use crate::form::node::NodeForm;
-use crate::lookup;
+use crate::members::lookup;
 use crate::prelude::*;
 
 /// The details are optional, so a hung node may delay the command only briefly.

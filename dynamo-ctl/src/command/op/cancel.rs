@@ -1,9 +1,9 @@
 //! `op cancel`: rolls back a running operation.
 
-use crate::command::op::show::print;
 use crate::consent::announce;
 use crate::form::change::describe;
 use crate::form::operation::OperationForm;
+use crate::operation::print;
 use crate::prelude::*;
 
 /// Cancel a running operation.

@@ -1,6 +1,7 @@
 //! `op show`: one operation.
 
 use crate::form::operation::OperationForm;
+use crate::operation::print;
 use crate::prelude::*;
 
 /// Show an operation's changes and progress, and why it is stalled if it is.
@@ -25,11 +26,4 @@ impl Subcommand for OpShow {
         print(&mut app.output, form)?;
         Ok(Exit::Ok)
     }
-}
-
-/// Prints one operation.
-pub(super) fn print(output: &mut Output, form: OperationForm) -> Result<(), Stop> {
-    let (lines, name) = (form.lines(), form.operation.clone());
-    output.summary("operation", form, lines, &name)?;
-    Ok(())
 }

@@ -1,13 +1,12 @@
 //! `plan apply`: stages the changes in a plan file.
 
 use shared::id::PlanId;
-use shared::wire::replication::PlanQuery;
 
-use crate::command::plan::file;
-use crate::command::plan::staging::{plan_with, stage_all, staged};
-use crate::form::change::{ChangeForm, StagedForm, describe};
+use crate::form::change::StagedForm;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
+use crate::staging::{file, is_staged};
+use crate::staging::{plan_with, stage_all, staged};
 
 /// Stage the changes in a plan file.
 ///
@@ -50,21 +49,6 @@ impl Subcommand for PlanApply {
     }
 }
 
-/// Whether exactly these changes are staged. Fails if others are, because the combination would be a
-/// different plan.
-pub(crate) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool, Problem> {
-    if *staged == PlanQuery::default() {
-        return Ok(false);
-    }
-    if staged == changes {
-        return Ok(true);
-    }
-    let staged = describe(&ChangeForm::all(staged));
-    Err(Problem::new(Exit::Conflict, "others-staged", "other changes are staged")
-        .because(format!("they would alter this plan: {staged}"))
-        .with_hint("commit them, or discard them with `dynamo-ctl plan clear`"))
-}
-
 /// Fails unless the changes still produce the plan that the file names.
 fn check_plan_id(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
     let now = now.unwrap_or_default();
@@ -78,21 +62,8 @@ fn check_plan_id(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::plan::Change;
 
     use super::*;
-    use crate::form::sample;
-
-    #[test]
-    fn a_plan_is_not_mixed_with_what_others_staged() {
-        let staged = staged(&sample::view(), &sample::replication());
-        assert_eq!(is_staged(&staged, &PlanQuery::new(sample::plan().changes, None)), Ok(true));
-        let leave = PlanQuery::new(vec![Change::Leave { node: sample::name(1) }], None);
-        for other in [leave, PlanQuery::new(sample::plan().changes, Some(4))] {
-            assert_eq!(is_staged(&staged, &other).unwrap_err().exit.code(), 5);
-            assert_eq!(is_staged(&PlanQuery::default(), &other), Ok(false));
-        }
-    }
 
     #[test]
     fn a_different_plan_id_is_stale() {

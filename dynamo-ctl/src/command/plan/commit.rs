@@ -5,21 +5,16 @@ use std::time::Instant;
 use shared::id::{OperationId, PlanId};
 use shared::wire::admin::Commit;
 use shared::wire::replication::{PlanQuery, ReplicationReport};
-use shared::wire::status::Liveness;
 
-use crate::command::op::wait::{WaitArgs, wait};
-use crate::command::plan::staging::{has_plan, plan_with, staged, staged_plan};
-use crate::command::plan::{file, report};
 use crate::consent::{Confirm, announce, confirm_or_prompt};
-use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
+use crate::form::plan::{PlanFile, PlanForm};
 use crate::members::lost;
-use crate::poll::Poller;
+use crate::operation::{WaitArgs, wait};
 use crate::prelude::*;
-
-/// A suspect node either responds again or is marked down within this time.
-const SUSPECT_TIMEOUT: Duration = Duration::from_secs(10);
-
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+use crate::staging::commit::{POLL_INTERVAL, after_suspects_settle};
+use crate::staging::file;
+use crate::staging::report;
+use crate::staging::{has_plan, plan_with, staged, staged_plan};
 
 /// The warnings shown before a commit without a majority.
 const RISKS: [&str; 4] = [
@@ -164,7 +159,7 @@ impl PlanCommit {
         let plan = file::read(path).await?.plan;
         file::check(&plan, &members.view)?;
         let changes = file::changes(&plan)?;
-        if super::apply::is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
+        if crate::staging::is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
             return staged_plan(members).await;
         }
         if !changes.reassignments.is_empty() {
@@ -208,44 +203,6 @@ impl PlanCommit {
             _ => Err(unexpected_response().into()),
         }
     }
-}
-
-/// Fetches a plan, waiting while its only blockers are suspect nodes.
-pub(super) async fn after_suspects_settle(
-    members: &mut Members,
-    fetch: impl AsyncFn(&Members) -> Result<PlanFile, Problem>,
-) -> Result<PlanFile, Problem> {
-    let poller = Poller::new(POLL_INTERVAL, Some(SUSPECT_TIMEOUT));
-    loop {
-        let plan = fetch(members).await?;
-        if poller.is_over() {
-            return Ok(plan);
-        }
-        members.refresh().await?;
-        if !is_blocked_only_by_suspects(&plan.plan, &members.view) {
-            return Ok(plan);
-        }
-        poller.again().await;
-    }
-}
-
-/// Whether a staged plan whose commit was refused is worth another try, because nodes were only briefly suspect.
-pub(super) async fn plan_is_still_free(members: &mut Members, plan: &PlanForm) -> bool {
-    tokio::time::sleep(POLL_INTERVAL).await;
-    let fetch = async |members: &Members| plan_with(members, PlanQuery::default()).await;
-    let again = after_suspects_settle(members, fetch).await;
-    again.is_ok_and(|again| again.plan.blockers.is_empty() && again.plan.plan == plan.plan)
-}
-
-/// Whether the plan is blocked only by nodes that are unreachable but not yet marked down.
-fn is_blocked_only_by_suspects(plan: &PlanForm, view: &ClusterView) -> bool {
-    let is_down = |name: &String| {
-        let node = view.nodes.iter().find(|node| node.name.as_str() == name);
-        node.is_none_or(|node| node.liveness == Some(Liveness::Down))
-    };
-    let is_suspect =
-        |blocker: &BlockerForm| blocker.code == "unreachable" && !blocker.node.as_ref().is_none_or(is_down);
-    !plan.blockers.is_empty() && plan.blockers.iter().all(is_suspect)
 }
 
 /// Fails if nothing is staged, since the plan that the user reviewed is then gone.
@@ -301,24 +258,6 @@ mod tests {
         assert_eq!(stale.exit.code(), 5);
         assert_eq!(stale.cause.unwrap(), "alice committed it: operation 0123456789abcdef");
         assert_eq!(check_still_staged(PlanId(1), &view).unwrap_err().exit.code(), 5);
-    }
-
-    #[test]
-    fn commit_waits_for_suspect_but_not_down_nodes() {
-        let mut plan = PlanFile::new(&sample::plan(), 8, 3).plan;
-        let unreachable = |node: &str| BlockerForm {
-            node: Some(node.to_owned()),
-            code: "unreachable".to_owned(),
-            reason: String::new(),
-            partitions: Vec::new(),
-            may_insist: true,
-        };
-        for (nodes, is_waited_for) in
-            [(&[][..], false), (&["node-2"], true), (&["node-3"], false), (&["node-2", "node-3"], false)]
-        {
-            plan.blockers = nodes.iter().map(|node| unreachable(node)).collect();
-            assert_eq!(is_blocked_only_by_suspects(&plan, &sample::view()), is_waited_for, "{nodes:?}");
-        }
     }
 
     #[test]

@@ -3,9 +3,9 @@
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 
-use crate::command::plan::staging::staged_plan;
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::staging::staged_plan;
 
 /// Write the staged plan to a file.
 ///

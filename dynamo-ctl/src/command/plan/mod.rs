@@ -1,19 +1,12 @@
 //! The subcommands of `dynamo-ctl plan`.
 
 pub(crate) mod apply;
-pub(crate) mod by_load;
 mod clear;
 mod commit;
 pub(crate) mod diff;
 mod export;
-mod file;
-pub(crate) mod measurements;
-pub(crate) mod one_step;
 mod propose;
-pub(crate) mod report;
 mod show;
-mod sites;
-pub(crate) mod staging;
 
 use crate::subcommand::{Entry, group, subcommand};
 

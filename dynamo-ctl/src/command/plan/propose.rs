@@ -5,11 +5,11 @@ use shared::balance::Measure;
 use shared::wire::plan::{Objective, Proposal};
 use shared::wire::replication::PlanQuery;
 
-use crate::command::plan::by_load::{self, Rebalancing};
-use crate::command::plan::staging::staged;
 use crate::form::change::{ChangeForm, Kind, describe};
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::staging::by_load::{self, Rebalancing};
+use crate::staging::staged;
 use crate::units::percent;
 
 /// Compare options for rebalancing the cluster.

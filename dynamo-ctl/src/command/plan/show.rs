@@ -4,12 +4,12 @@ use dynamo_client::findings::background::describe;
 use shared::id::OperationId;
 use shared::wire::background::{BackgroundSettings, JobKind, Limit};
 
-use crate::command::plan::file;
-use crate::command::plan::report::print;
-use crate::command::plan::staging::staged_plan;
 use crate::form::operation::OperationForm;
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::staging::file;
+use crate::staging::report::print;
+use crate::staging::staged_plan;
 
 /// Show what the staged changes would do.
 ///

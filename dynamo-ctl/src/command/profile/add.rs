@@ -73,7 +73,7 @@ impl Subcommand for ProfileAdd {
         if exists {
             announce(&mut app.output, &self.name, &format!("replace its profile in {file}"));
         }
-        super::edit::save(&profiles)?;
+        crate::settings::profiles::save(&profiles)?;
         app.output.detail(&format!("saved profile {} to {file}", self.name));
         Ok(Exit::Ok)
     }

@@ -2,6 +2,7 @@
 
 use crate::consent::announce;
 use crate::prelude::*;
+use crate::settings::profiles::save;
 
 /// Set the current profile.
 #[derive(Debug, Args)]
@@ -62,9 +63,4 @@ impl Subcommand for ProfileRemove {
         app.output.detail(&format!("removed profile {} from {file}", self.name));
         Ok(Exit::Ok)
     }
-}
-
-/// Unlike other profile errors, a failed write is not a usage error.
-pub(in crate::command) fn save(profiles: &dynamo_client::Profiles) -> Result<(), Problem> {
-    profiles.save().map_err(|error| Problem { exit: Exit::Other, ..error.into() })
 }

@@ -7,8 +7,8 @@ use shared::balance::Measure;
 use shared::wire::balance::KeyTraffic;
 use shared::wire::clients::ClientId;
 
-use crate::command::plan::by_load::Rebalancing;
 use crate::prelude::*;
+use crate::staging::by_load::Rebalancing;
 
 /// A key's share is estimated from a sample, so one just below a node's share counts too.
 const OF_NODE_PERCENT: u64 = 85;

@@ -7,13 +7,14 @@ use clap::ValueEnum;
 use shared::balance::Measure;
 use shared::wire::replication::PlanQuery;
 
-use crate::command::op::wait::{WaitArgs, exit_of, follow};
-use crate::command::plan::one_step::stage_and_commit;
-use crate::command::plan::report::{blocked, blockers_and_warnings};
-use crate::command::plan::staging::staged;
-use crate::command::plan::{apply, by_load};
 use crate::consent::{announce, confirm_or_prompt};
+use crate::operation::{WaitArgs, exit_of, follow};
 use crate::prelude::*;
+use crate::staging;
+use crate::staging::by_load;
+use crate::staging::one_step::stage_and_commit;
+use crate::staging::report::{blocked, blockers_and_warnings};
+use crate::staging::staged;
 
 /// Even out skew in the nodes' measured requests and data.
 ///
@@ -72,7 +73,7 @@ impl Subcommand for Rebalance {
         app.check_may_monitor()?;
         let mut members = Members::find(app).await?;
         // A commit takes everything that is staged.
-        apply::is_staged(&staged(&members.view, &members.replication().await?), &PlanQuery::default())?;
+        staging::is_staged(&staged(&members.view, &members.replication().await?), &PlanQuery::default())?;
         let measures: &[Measure] = match self.by {
             By::Requests => &[Measure::Served, Measure::Coordinated],
             By::Bytes => &[Measure::Stored],

@@ -3,9 +3,9 @@
 use shared::balance::{Measure, NodeLoad};
 
 use super::hot_key::{self, HotKey};
-use crate::command::plan::by_load::{Rebalancing, ratio};
-use crate::command::plan::report::partitions_changed;
 use crate::prelude::*;
+use crate::staging::by_load::{Rebalancing, ratio};
+use crate::staging::report::partitions_changed;
 
 /// Two bars and their figures fit in 80 columns.
 const BAR_WIDTH: usize = 12;

@@ -3,11 +3,12 @@
 use shared::wire::node::StoreIntegrity;
 use shared::wire::repair::{Task, TaskKind};
 
-use crate::command::op::wait::WaitArgs;
+use crate::cluster::partial::partial_failure;
 use crate::command::repair::integrity;
-use crate::command::repair::scope::{Assignment, ScopeArgs, partial_failure};
+use crate::command::repair::scope::{Assignment, ScopeArgs};
 use crate::command::repair::wait::wait;
 use crate::form::repair::{ScopeForm, TaskForm};
+use crate::operation::WaitArgs;
 use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::units::percent;

@@ -4,7 +4,7 @@ use shared::token::PartitionId;
 use shared::wire::cluster::{RingView, Status};
 use shared::wire::repair::Scope;
 
-use crate::command::place::known;
+use crate::cluster::buckets::known;
 use crate::prelude::*;
 
 /// What is to be looked at, and by whom.
@@ -84,12 +84,6 @@ fn owners_among(
             .with_hint("run `dynamo-ctl ring show -o wide` to list each partition's owners"));
     }
     Ok(nodes.into_iter().filter(holds).collect())
-}
-
-/// The error for a request that failed on only some nodes.
-pub(crate) fn partial_failure(failed: usize, of: usize, what: &str, first: &Problem) -> Problem {
-    let error = format!("{failed} of {} {what}", count(of as u64, "node"));
-    Problem::new(Exit::Partly, "nodes-missing", error).because(first.why())
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use dynamo_client::census;
 
-use crate::command::repair::scope::partial_failure;
+use crate::cluster::partial::partial_failure;
 use crate::form::repair::{RepairForm, held_up};
 use crate::output::fitted;
 use crate::prelude::*;

@@ -5,8 +5,8 @@ use std::time::Instant;
 use shared::wire::background::JobKind;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
-use crate::command::op::wait::{POLL_TIMEOUT, WaitArgs, timeouts};
 use crate::command::repair::begin::{Outcome, TaskRow};
+use crate::operation::{POLL_TIMEOUT, WaitArgs, timeouts};
 use crate::poll::Poller;
 use crate::prelude::*;
 use crate::progress::Display;

@@ -1,9 +1,9 @@
 //! `ring diff`: what changed between two versions of the ring.
 
-use crate::command::plan::diff::{Reassignment, document as changed_document};
 use crate::command::ring::past::{self, Lists};
 use crate::members::name_of;
 use crate::prelude::*;
+use crate::staging::diff::{Reassignment, document as changed_document};
 
 /// Show the partitions reassigned between two ring versions.
 ///

@@ -6,10 +6,11 @@ use shared::wire::balance::{Assignment, LoadReport, Reassignment};
 use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
-use crate::command::place::{Place, unknown_bucket};
-use crate::command::plan::staging::{reassignment_base, stage_all};
+use crate::args::data_args::Place;
+use crate::cluster::buckets::unknown_bucket;
 use crate::form::change::StagedForm;
 use crate::prelude::*;
+use crate::staging::{reassignment_base, stage_all};
 
 /// Stage the move of one partition.
 ///

@@ -4,7 +4,8 @@ use shared::token::{PartitionId, Token};
 use shared::wire::cluster::{PartitionView, Phase, RingView};
 use shared::wire::status::Liveness;
 
-use crate::command::place::{Place, unknown_bucket};
+use crate::args::data_args::Place;
+use crate::cluster::buckets::unknown_bucket;
 use crate::form::node::NodeForm;
 use crate::members::name_of;
 use crate::output::Format;

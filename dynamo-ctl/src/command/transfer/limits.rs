@@ -2,6 +2,7 @@
 
 use shared::wire::cluster::TransferLimits;
 
+use crate::form::transfer::limits_line;
 use crate::prelude::*;
 use crate::units::size;
 
@@ -96,19 +97,8 @@ impl Subcommand for TransferResume {
     }
 }
 
-/// The limits in one line.
-pub(crate) fn line(limits: TransferLimits) -> String {
-    let bytes = match limits.bytes_per_second {
-        0 => "no rate limit".to_owned(),
-        bytes => format!("up to {}/s into each node", format_bytes(bytes)),
-    };
-    let concurrent = count(limits.partitions_at_once.into(), "partition");
-    let paused = if limits.is_paused { "; paused" } else { "" };
-    format!("{bytes}, {concurrent} at once in the cluster{paused}")
-}
-
 fn print(output: &mut Output, limits: TransferLimits, first: &str) -> Result<Exit, Stop> {
-    output.summary("transfer-limits", limits, vec![format!("{first}{}", line(limits))], "limits")?;
+    output.summary("transfer-limits", limits, vec![format!("{first}{}", limits_line(limits))], "limits")?;
     Ok(Exit::Ok)
 }
 
@@ -132,17 +122,6 @@ async fn set(
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn limits_are_one_line() {
-        let limits = TransferLimits { bytes_per_second: 0, partitions_at_once: 1, is_paused: false };
-        assert_eq!(line(limits), "no rate limit, 1 partition at once in the cluster");
-        let limits = TransferLimits { bytes_per_second: 20 << 20, partitions_at_once: 4, is_paused: true };
-        assert_eq!(
-            line(limits),
-            "up to 20.0MiB/s into each node, 4 partitions at once in the cluster; paused"
-        );
-    }
 
     #[test]
     fn a_limit_is_a_size_or_none() {

@@ -6,7 +6,7 @@ use dynamo_client::findings::background::Activity;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::operation::{Transfer, TransferStage};
 
-use crate::command::transfer::limits::line;
+use crate::form::transfer::limits_line;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
@@ -71,7 +71,7 @@ fn print(
 ) -> Result<(), Stop> {
     let form = |one: &Transfer| TransferRow::new(one, view, shares.get(&one.target).copied());
     let items: Vec<TransferRow> = transfers.iter().map(form).collect();
-    let mut lines = vec![line(view.limits)];
+    let mut lines = vec![limits_line(view.limits)];
     lines.extend(background.iter().flat_map(Activity::lines));
     if items.is_empty() && background.is_empty() {
         lines.push("no active transfers".to_owned());

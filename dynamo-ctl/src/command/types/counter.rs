@@ -6,12 +6,13 @@ use dynamo_client::{Client, GetOptions};
 use shared::key::Value;
 use shared::wire::status::Liveness;
 
-use super::errors::{check, of_operation};
-use super::read::{Source, TypedRead, check_type};
+use super::read::{Source, TypedRead};
 use super::write::Target;
-use crate::command::get::not_found;
-use crate::command::place::Place;
-use crate::command::put::condition;
+use crate::args::condition;
+use crate::args::data_args::Place;
+use crate::data::read::not_found;
+use crate::data::types::errors::{check, of_operation};
+use crate::data::types::update::check_type;
 use crate::prelude::*;
 use crate::stdio;
 

@@ -4,7 +4,7 @@ use std::os::unix::ffi::OsStrExt;
 
 use shared::key::Value;
 
-use super::lines::{Lines, pairs};
+use crate::data::types::lines::{Lines, pairs};
 use crate::prelude::*;
 use crate::stdio;
 

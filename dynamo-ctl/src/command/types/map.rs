@@ -4,11 +4,11 @@ use dynamo_client::types::{DataType, Operation};
 use shared::key::Value;
 
 use super::input::Input;
-use super::lines::Lines;
 use super::read::{Source, TypedRead};
 use super::text::Text;
 use super::write::Target;
-use crate::command::get::print_value;
+use crate::data::read::print_value;
+use crate::data::types::lines::Lines;
 use crate::prelude::*;
 use crate::text::KeyEncoding;
 

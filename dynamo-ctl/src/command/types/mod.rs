@@ -1,14 +1,11 @@
 //! `counter`, `set` and `map`: the types that merge by themselves.
 
 mod counter;
-pub(super) mod errors;
 mod input;
-pub(super) mod lines;
 mod map;
 mod read;
 mod set;
 mod text;
-pub(super) mod totals;
 pub(crate) mod write;
 
 use crate::subcommand::{Entry, group, subcommand};

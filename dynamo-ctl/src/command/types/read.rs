@@ -1,13 +1,14 @@
 //! Reads a key that has to be of one type.
 
-use dynamo_client::types::{Collection, Contents, DataType, OperationError};
+use dynamo_client::types::{Collection, Contents, DataType};
 use shared::key::Value;
 
-use super::errors::of_operation;
-use super::lines::Lines;
 use super::text::Text;
-use crate::command::get::not_found;
-use crate::command::place::{Place, ReadArgs};
+use crate::args::data_args::{Place, ReadArgs};
+use crate::data::read::not_found;
+use crate::data::types::errors::of_operation;
+use crate::data::types::lines::Lines;
+use crate::data::types::update::check_type;
 use crate::prelude::*;
 use crate::units::finite_expiry;
 
@@ -41,7 +42,7 @@ impl Source {
     pub(super) async fn read(&self, app: &mut App, wanted: DataType) -> Result<TypedRead, Stop> {
         let (bucket, key) = (&self.place.bucket, self.place.key(&self.key)?);
         let got = app.client().await?.get_any(bucket, &key, &self.read.options(app)).await?;
-        super::totals::warn_of_read(&mut app.output, bucket, &key, &got);
+        crate::data::types::totals::warn_of_read(&mut app.output, bucket, &key, &got);
         let contents = Contents::of(&got.siblings);
         check_type(&contents, wanted).map_err(|error| of_operation(bucket, &key, error))?;
         Ok(TypedRead {
@@ -53,22 +54,6 @@ impl Source {
             contents,
         })
     }
-}
-
-/// Whether an operation for this type can work on these contents.
-pub(super) fn check_type(contents: &Contents, wanted: DataType) -> Result<(), OperationError> {
-    match (contents, contents.data_type()) {
-        (_, Some(held)) if held != wanted => Err(OperationError::WrongType(held)),
-        (Contents::Siblings(siblings), _) => Err(OperationError::Siblings(*siblings)),
-        (Contents::Value(value, _), _) if !is_integer(value) => Err(OperationError::NotAnInteger),
-        _ => Ok(()),
-    }
-}
-
-/// Merged totals may exceed 64 bits.
-fn is_integer(value: &Value) -> bool {
-    let text = String::from_utf8_lossy(value.as_bytes());
-    text.parse::<i128>().is_ok_and(|number| number.to_string() == text)
 }
 
 impl TypedRead {

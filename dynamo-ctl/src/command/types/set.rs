@@ -4,10 +4,10 @@ use dynamo_client::types::{DataType, Operation};
 use shared::key::Value;
 
 use super::input::Input;
-use super::lines::Lines;
 use super::read::Source;
 use super::text::Text;
 use super::write::Target;
+use crate::data::types::lines::Lines;
 use crate::prelude::*;
 
 // The members that a command is about.

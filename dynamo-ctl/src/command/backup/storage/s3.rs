@@ -17,8 +17,8 @@ use super::failure::failed;
 use super::lease::{self, Lease};
 use super::requests::Requests;
 use super::{Staged, Storage, credentials, taken};
-use crate::command::cert::authority::random;
 use crate::prelude::*;
+use crate::random::random;
 use crate::remote::S3_SCHEME;
 
 /// Larger files are uploaded in parts of this size, of which S3 allows 10,000.

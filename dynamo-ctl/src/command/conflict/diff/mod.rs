@@ -11,9 +11,9 @@ use shared::wire::client::{Got, Sibling};
 use super::gzip;
 use super::json::Json;
 use super::view::{Kind, ValueFormat, is_structured};
+use crate::args::data_args::{Place, ReadArgs};
 use crate::command::conflict::diff::difference::{Change, Difference};
-use crate::command::get::{chosen, not_found};
-use crate::command::place::{Place, ReadArgs};
+use crate::data::read::{chosen, not_found};
 use crate::prelude::*;
 use crate::text::is_terminal_safe;
 

@@ -11,7 +11,7 @@ use super::progress::KeyProgress;
 use super::report::{Report, Resolution};
 use super::strategy::{CONCURRENCY, Strategy};
 use super::warning::{self, WarningCounts};
-use crate::command::audit::record_resolve;
+use crate::bulk::audit::record_resolve;
 use crate::command::conflict::excerpt::excerpt;
 use crate::command::conflict::gzip;
 use crate::command::conflict::json::Json;

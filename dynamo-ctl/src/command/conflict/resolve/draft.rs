@@ -177,11 +177,11 @@ mod tests {
     use shared::key::Key;
 
     use super::*;
-    use crate::command::conflict::sample;
+    use crate::tests::siblings;
 
     fn text(values: &[Option<&[u8]>]) -> Result<Merge, Problem> {
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };
-        Merge::of(&target, &sample::got(values), &crate::form::sample::map())
+        Merge::of(&target, &siblings::got(values), &crate::form::sample::map())
     }
 
     #[test]

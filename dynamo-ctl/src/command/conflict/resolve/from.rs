@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use clap::ValueEnum;
 
-use crate::command::key_list::{Listed, Reading};
+use crate::args::key_list::{Listed, Reading};
 use crate::prelude::*;
 
 /// The format of a key list.

@@ -9,7 +9,7 @@ use super::from::Target;
 use super::union::{Union, United};
 use super::warning::Warning;
 use super::with;
-use crate::command::put::later;
+use crate::data::expiry::later;
 use crate::form::sibling::names;
 use crate::prelude::*;
 
@@ -147,11 +147,11 @@ pub(super) const CONCURRENCY: usize = 8;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::conflict::sample;
+    use crate::tests::siblings;
 
     #[test]
     fn the_newest_is_the_one_that_was_written_last() {
-        let mut got = sample::got(&[Some(b"milk"), None, Some(b"eggs")]);
+        let mut got = siblings::got(&[Some(b"milk"), None, Some(b"eggs")]);
         assert_eq!(newest(&got.siblings).unwrap().value, Some(Value::from("eggs")));
         got.siblings[1].wall_ms += 9_000;
         assert_eq!(newest(&got.siblings).unwrap().value, None, "a deletion may be the newest");
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_merged_value_has_the_latest_expiry() {
-        let mut siblings = sample::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
+        let mut siblings = siblings::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
         siblings[0].expires_ms = Some(1_500);
         assert_eq!(latest_expiry(&siblings[..1]), Some(1_500));
         assert_eq!(latest_expiry(&siblings), None, "one value never expires");

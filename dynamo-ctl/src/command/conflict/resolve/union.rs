@@ -309,7 +309,7 @@ fn excerpts(older: &Json<'_>, newer: &Json<'_>) -> [String; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::conflict::sample;
+    use crate::tests::siblings;
 
     fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<United, Problem> {
         Union { by: Vec::new(), prefer }.merge(siblings)
@@ -319,7 +319,7 @@ mod tests {
     fn by(fields: &str, prefer: Option<Prefer>, values: &[&str]) -> Result<(String, Vec<String>), Problem> {
         let values: Vec<_> = values.iter().map(|value| Some(value.as_bytes())).collect();
         let by = fields.split_terminator(',').map(str::to_owned).collect();
-        let united = Union { by, prefer }.merge(&sample::got(&values).siblings)?;
+        let united = Union { by, prefer }.merge(&siblings::got(&values).siblings)?;
         let text = String::from_utf8(united.value.unwrap().as_bytes().to_vec()).unwrap();
         Ok((text, united.warnings.into_iter().map(|warning| warning.text).collect()))
     }
@@ -388,7 +388,7 @@ mod tests {
 
     fn merged(values: &[Option<&str>], prefer: Option<Prefer>) -> Result<(String, usize), Problem> {
         let values: Vec<Option<&[u8]>> = values.iter().map(|value| value.map(str::as_bytes)).collect();
-        let choice = union(&sample::got(&values).siblings, prefer)?;
+        let choice = union(&siblings::got(&values).siblings, prefer)?;
         let text = choice.value.map_or_else(
             || "(deleted)".to_owned(),
             |value| String::from_utf8(value.as_bytes().to_vec()).unwrap(),
@@ -441,7 +441,7 @@ mod tests {
 
     #[test]
     fn a_union_does_not_depend_on_the_order_of_the_siblings() {
-        let mut siblings = sample::got(&[Some(b"[1]"), Some(b"[2]"), Some(b"[3]")]).siblings;
+        let mut siblings = siblings::got(&[Some(b"[1]"), Some(b"[2]"), Some(b"[3]")]).siblings;
         let one = union(&siblings, None).unwrap().value;
         siblings.reverse();
         assert_eq!(union(&siblings, None).unwrap().value, one);

@@ -132,7 +132,7 @@ impl WarningCounts {
 mod tests {
     use super::WarningKind::{DeletionOverridden, ExpiresEarlier, ExpiresLater};
     use super::*;
-    use crate::command::conflict::sample;
+    use crate::tests::siblings;
 
     #[test]
     fn a_changed_expiry_is_found_in_both_directions() {
@@ -145,7 +145,7 @@ mod tests {
             ([hour, None], day, Some(ExpiresEarlier)),
             ([hour, Some(3_600_020)], hour, None),
         ] {
-            let mut siblings = sample::got(&[Some(b"a"), Some(b"b"), None]).siblings;
+            let mut siblings = siblings::got(&[Some(b"a"), Some(b"b"), None]).siblings;
             siblings.iter_mut().zip(before).for_each(|(sibling, ms)| sibling.expires_ms = ms);
             let expected: Vec<_> = [DeletionOverridden].into_iter().chain(expected).collect();
             assert_eq!(kinds(&of_value(&siblings, after)), expected, "{before:?} to {after:?}");

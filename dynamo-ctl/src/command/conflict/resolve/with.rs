@@ -128,10 +128,10 @@ mod tests {
     use shared::key::Key;
 
     use super::*;
-    use crate::command::conflict::sample;
+    use crate::tests::siblings;
 
     async fn run_merge(command: &str) -> Result<String, Problem> {
-        let got = sample::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None]);
+        let got = siblings::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None]);
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };
         let merged = run(command, &target, &got, &crate::form::sample::map()).await?;
         Ok(String::from_utf8(merged.as_bytes().to_vec()).unwrap())

@@ -13,7 +13,7 @@ use shared::wire::scan::RecordScan;
 use super::SKEW_MAX_MS;
 use super::fingerprint::Fingerprint;
 use super::target::{Target, create_bucket};
-use crate::command::client::reports::Reports;
+use crate::cluster::reports::Reports;
 use crate::dump::databases::RECORDS_BUCKET;
 use crate::prelude::*;
 

@@ -24,12 +24,12 @@ use self::phases::Phases;
 use self::source::Source;
 use self::transfer::Transfer;
 use super::Import;
-use super::apply::ImportOptions;
-use super::policy::Policy;
 use super::tally::Tally;
+use crate::bulk::apply::ImportOptions;
+use crate::bulk::policy::Policy;
+use crate::cluster::site_lag::SiteLag;
 use crate::dump::databases::RedisPort;
 use crate::prelude::*;
-use crate::site_lag::SiteLag;
 
 /// Deadlines this close count as equal. Those computed from a remaining TTL vary with the latency.
 const DEADLINE_TOLERANCE_MS: u64 = 2_000;

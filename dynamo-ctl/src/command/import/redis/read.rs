@@ -13,9 +13,9 @@ use super::info::Clock;
 use super::session::Session;
 use super::source::failure;
 use super::target::Target;
-use crate::command::import::apply::{ImportLine, LineResult};
-use crate::command::import::policy::LineOutcome;
-use crate::command::types::errors::of_operation;
+use crate::bulk::apply::{ImportLine, LineResult};
+use crate::bulk::policy::LineOutcome;
+use crate::data::types::errors::of_operation;
 use crate::dump::sibling::ImportSibling;
 use crate::prelude::*;
 

@@ -6,10 +6,10 @@ use shared::wire::admin::BucketExpects;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use super::info::ServerInfo;
-use crate::command::bucket::set::configure;
-use crate::command::place::unknown_bucket;
+use crate::cluster::buckets::unknown_bucket;
 use crate::dump::databases::RedisPort;
 use crate::prelude::*;
+use crate::settings::bucket::configure;
 
 /// A database and its bucket.
 #[derive(Debug, Clone)]

@@ -7,8 +7,8 @@ use super::DEADLINE_TOLERANCE_MS;
 use super::fill::Fill;
 use super::fit::{HYPERLOGLOG_HINT, is_hyperloglog};
 use super::read::Reader;
-use crate::command::import::apply::{ImportLine, ImportOptions, LineResult, apply};
-use crate::command::import::policy::{Absent, LineOutcome};
+use crate::bulk::apply::{ImportLine, ImportOptions, LineResult, apply};
+use crate::bulk::policy::{Absent, LineOutcome};
 use crate::dump::sibling::ImportSibling;
 use crate::prelude::*;
 

@@ -7,10 +7,10 @@ use shared::key::Value;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 use shared::wire::types::Collection;
 
-use crate::command::put::later;
+use crate::cluster::partial::partial_failure;
 use crate::command::repair::quarantine::selection::{RecordFilter, Selection};
-use crate::command::repair::scope::partial_failure;
-use crate::pages::Pages;
+use crate::data::expiry::later;
+use crate::members::pages::Pages;
 use crate::prelude::*;
 
 /// Records per request.

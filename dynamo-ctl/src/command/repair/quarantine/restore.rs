@@ -9,12 +9,12 @@ use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 use shared::wire::settings::BucketConfig;
 
-use crate::command::put::time_to_live;
 use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey, RestorableValue};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
-use crate::command::types::errors::check;
+use crate::data::expiry::time_to_live;
+use crate::data::types::errors::check;
 use crate::prelude::*;
 
 /// Keys per batch. Each batch is restored, then deleted from the quarantine.

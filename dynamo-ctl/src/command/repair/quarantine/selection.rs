@@ -1,6 +1,6 @@
 //! Selects the quarantined records that a command applies to.
 
-use crate::command::place::known;
+use crate::cluster::buckets::known;
 use crate::prelude::*;
 use crate::text::KeyEncoding;
 

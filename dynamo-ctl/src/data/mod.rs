@@ -1,0 +1,6 @@
+//! Reads and writes of single keys, as several commands perform and report them.
+
+pub(crate) mod expiry;
+pub(crate) mod read;
+pub(crate) mod types;
+pub(crate) mod write;
