@@ -31,9 +31,9 @@ use tempfile::TempDir;
 use crate::app::App;
 use crate::cli::{self, Invocation};
 use crate::exit::Exit;
-use crate::form::{change, sample};
 use crate::output::tests::captured;
 use crate::problem::Stop;
+use crate::schema::{change, sample};
 
 /// The state of the fake cluster. Admin requests take effect immediately.
 pub(crate) struct Fake {

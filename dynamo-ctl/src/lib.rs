@@ -11,7 +11,7 @@
 //! | `staging`, `operation` | stages and commits a ring change; follows it to its end |
 //! | `settings`, `cluster_file` | changes the settings of buckets and the cluster; the file that declares them |
 //! | `authority`, `random` | the CA on disk; random bytes |
-//! | [`output`], [`form`] | prints tables, JSON and CSV; output schemas that several commands share |
+//! | [`output`], [`schema`] | prints tables, JSON and CSV; output schemas that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; announces it, and asks for confirmation |
 //! | `compat` | reads the fields that released messages carry as text |
 //! | `remote` | rejects paths that name a remote location |
@@ -43,7 +43,6 @@ pub mod dump;
 pub mod exit;
 #[cfg(test)]
 mod fake;
-pub mod form;
 #[cfg(fuzzing)]
 pub mod fuzz;
 pub mod global;
@@ -59,6 +58,7 @@ pub mod problem;
 pub mod progress;
 mod random;
 mod remote;
+pub mod schema;
 mod settings;
 mod staging;
 pub mod stdio;

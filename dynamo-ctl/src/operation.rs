@@ -8,11 +8,11 @@ use shared::wire::operation::{Operation, OperationState, Transfer};
 use shared::wire::status::Liveness;
 
 use crate::app::Origin;
-use crate::form::operation::OperationForm;
 use crate::poll::Poller;
 use crate::prelude::*;
 use crate::progress::tracker::Tracker;
 use crate::progress::{Display, Mode};
+use crate::schema::operation::OperationForm;
 
 /// Prints one operation.
 pub(crate) fn print(output: &mut Output, form: OperationForm) -> Result<(), Stop> {
@@ -208,7 +208,7 @@ fn not_finished(id: OperationId, operation: Option<&Operation>) -> Problem {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_timeout_reports_the_progress() {

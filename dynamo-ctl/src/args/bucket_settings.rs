@@ -216,7 +216,7 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[derive(Parser)]
     struct CommandLine {

@@ -21,9 +21,9 @@ use crate::cluster::buckets::unknown_bucket;
 use crate::data::expiry::time_to_live;
 use crate::data::types::errors::of_operation;
 use crate::dump::sibling::ImportSibling;
-use crate::form::clock::CONSENSUS_ACTOR;
 use crate::prelude::*;
 use crate::problem::StateAfter;
+use crate::schema::clock::CONSENSUS_ACTOR;
 
 const NO_SIBLINGS: &str =
     "the key has a version that this write has not read, and a linearizable bucket keeps no siblings";

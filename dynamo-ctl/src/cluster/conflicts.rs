@@ -8,8 +8,8 @@ use shared::wire::conflict::ConflictsAsked;
 
 use crate::app::Origin;
 use crate::cluster::buckets::known;
-use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
+use crate::schema::conflict::ConflictForm;
 use crate::text::KeyEncoding;
 
 /// The per-node timeout without --timeout. It is short because a dead node stalls the merged stream.

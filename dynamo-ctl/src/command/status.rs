@@ -17,12 +17,12 @@ use crate::cluster::checkup::profile;
 use crate::cluster::health::CUT_OFF;
 use crate::cluster::survey::{STATUS_TIMEOUT, Survey, outline};
 use crate::command::status::waiting::waiting;
-use crate::form::change::describe_staged;
-use crate::form::operation::OperationForm;
-use crate::form::repair::PurgeStatusForm;
-use crate::form::replication::per_zone;
 use crate::output::{Format, Shape};
 use crate::prelude::*;
+use crate::schema::change::describe_staged;
+use crate::schema::operation::OperationForm;
+use crate::schema::repair::PurgeStatusForm;
+use crate::schema::replication::per_zone;
 use crate::units::percent;
 
 /// Show node liveness, load and any problems.

@@ -14,9 +14,9 @@ use crate::cluster::buckets::linearizable_buckets;
 use crate::data::types::errors;
 use crate::data::types::update::{dry_run, expire, options};
 use crate::data::write::print_dry_run;
-use crate::form::trace::{EventForm, LEGEND, events, is_convergent, rounds};
-use crate::form::verdict::TraceOutcome;
 use crate::prelude::*;
+use crate::schema::trace::{EventForm, LEGEND, events, is_convergent, rounds};
+use crate::schema::verdict::TraceOutcome;
 use crate::stdio;
 use crate::units::{duration_or_none, format_micros};
 

@@ -15,7 +15,7 @@ use shared::wire::control::{Query, Report};
 use tokio::time::Instant;
 
 use crate::completion::Subject;
-use crate::form::sibling::names;
+use crate::schema::sibling::names;
 use crate::text::{KeyEncoding, is_terminal_safe, preview, visible};
 
 /// A longer list would be too long to choose from.

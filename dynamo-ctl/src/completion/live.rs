@@ -16,9 +16,9 @@ use tokio::time::Instant;
 use crate::completion::cache::Names;
 use crate::completion::keys::Wanted;
 use crate::completion::{Kind, Subject};
-use crate::form::change::{self, describe};
-use crate::form::operation::OperationForm;
 use crate::members::lookup;
+use crate::schema::change::{self, describe};
+use crate::schema::operation::OperationForm;
 use crate::text::variant_name;
 
 /// Runs a request. Returns `None` if it takes too long.

@@ -276,7 +276,7 @@ mod tests {
     use shared::wire::types::Collection;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     fn sibling(value: Option<&'static [u8]>, expires_ms: Option<u64>) -> Sibling {
         Sibling {

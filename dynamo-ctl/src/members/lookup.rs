@@ -258,7 +258,7 @@ mod tests {
     use shared::id::NodeId;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     const REINSTALLED: NodeId = NodeId(0x00c0_ffee_0000_0001);
 

@@ -243,7 +243,7 @@ mod tests {
     use shared::error::Failure;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn failover_prefers_responders_and_includes_all_members() {

@@ -158,12 +158,12 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::form::node::NodeForm;
-    use crate::form::operation::OperationForm;
-    use crate::form::plan::PlanFile;
-    use crate::form::sample;
     use crate::output::tests::captured;
     use crate::output::{Item, Layout};
+    use crate::schema::node::NodeForm;
+    use crate::schema::operation::OperationForm;
+    use crate::schema::plan::PlanFile;
+    use crate::schema::sample;
 
     /// The table on a terminal of 80 columns, as a list and as a stream.
     fn shown<T: Item + Clone>(items: &[T]) -> [String; 2] {

@@ -137,9 +137,9 @@ mod tests {
     use indicatif::TermLike;
 
     use super::*;
-    use crate::form::sample::{OPERATION, operation, ring, transfer, view};
     use crate::progress::report::PairReport;
     use crate::progress::tracker::Tracker;
+    use crate::schema::sample::{OPERATION, operation, ring, transfer, view};
 
     /// A fake terminal that records all output.
     #[derive(Debug, Clone, Default)]

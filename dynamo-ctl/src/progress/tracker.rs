@@ -252,8 +252,8 @@ impl Rates {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample::{self, OPERATION, operation, ring, transfer};
     use crate::progress::Progress;
+    use crate::schema::sample::{self, OPERATION, operation, ring, transfer};
 
     /// A view in which all nodes are up.
     fn view() -> ClusterView {

@@ -5,8 +5,8 @@ use shared::quorum::Quorum;
 use shared::wire::admin::BucketExpects;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
-use crate::form::cluster::overlap_warning;
 use crate::prelude::*;
+use crate::schema::cluster::overlap_warning;
 
 /// Creates or changes a bucket, and waits for the change to propagate. Returns the metadata version, the bucket's
 /// id, and whether it is new.

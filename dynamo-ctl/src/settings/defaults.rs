@@ -3,8 +3,8 @@
 use shared::level::Durability;
 use shared::wire::settings::ClusterConfig;
 
-use crate::form::cluster::overlap_warning;
 use crate::prelude::*;
+use crate::schema::cluster::overlap_warning;
 
 pub(crate) fn require_local_quorums(members: &Members) -> Result<(), Problem> {
     let error = "replicas per zone need a finished upgrade to release 0.5; nothing was changed";

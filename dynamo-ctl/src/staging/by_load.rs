@@ -7,8 +7,8 @@ use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
 use shared::wire::plan::Share;
 use shared::wire::replication::PlanQuery;
 
-use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::schema::plan::PlanFile;
 use crate::staging::measurements::Measurements;
 use crate::staging::{Base, plan_with, reassignment_base, staged};
 use crate::text::becomes;

@@ -3,9 +3,9 @@
 use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
-use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::poll::Poller;
 use crate::prelude::*;
+use crate::schema::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::staging::plan_with;
 
 /// A suspect node either responds again or is marked down within this time.
@@ -54,7 +54,7 @@ fn is_blocked_only_by_suspects(plan: &PlanForm, view: &ClusterView) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn commit_waits_for_suspect_but_not_down_nodes() {

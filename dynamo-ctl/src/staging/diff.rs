@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::form::plan::PlanForm;
 use crate::prelude::*;
+use crate::schema::plan::PlanForm;
 
 /// Labels of the two rings being compared.
 #[derive(Debug, Serialize)]
@@ -92,8 +92,8 @@ impl Item for Reassignment {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::plan::{MoveForm, PlanFile};
-    use crate::form::sample;
+    use crate::schema::plan::{MoveForm, PlanFile};
+    use crate::schema::sample;
 
     fn plan(steps: &[(u32, &str)]) -> PlanForm {
         let names = |text: &str| text.split(' ').map(str::to_owned).collect();

@@ -8,9 +8,9 @@ use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 
 use crate::exit::Exit;
-use crate::form::change;
-use crate::form::plan::{KIND, PlanFile, PlanForm};
 use crate::problem::{Problem, SCHEMA};
+use crate::schema::change;
+use crate::schema::plan::{KIND, PlanFile, PlanForm};
 use crate::stdio;
 
 /// Larger than any plan for the largest ring.
@@ -116,7 +116,7 @@ fn check_unchanged(field: &str, stated: u32, is: u32) -> Result<(), Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     fn plan() -> PlanForm {
         PlanFile::new(&sample::plan(), 8, 3).plan

@@ -16,10 +16,10 @@ use shared::wire::replication::{PlanQuery, ReplicationReport};
 use self::report::print;
 use self::sites::affected_buckets;
 use crate::compat::split_hint;
-use crate::form::change::{ChangeForm, StagedForm, describe};
-use crate::form::plan::PlanFile;
-use crate::form::replication::ReplicationForm;
 use crate::prelude::*;
+use crate::schema::change::{ChangeForm, StagedForm, describe};
+use crate::schema::plan::PlanFile;
+use crate::schema::replication::ReplicationForm;
 
 /// Everything that is staged.
 pub(crate) fn staged(view: &ClusterView, report: &ReplicationReport) -> PlanQuery {
@@ -171,7 +171,7 @@ pub(crate) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool,
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
     use shared::wire::plan::Change;
 
     #[test]

@@ -7,11 +7,11 @@ use shared::wire::admin::Commit;
 use shared::wire::replication::PlanQuery;
 
 use crate::consent::{Confirm, announce, confirm_or_prompt};
-use crate::form::plan::{PlanFile, PlanForm};
 use crate::members::lost;
 use crate::operation::{WaitArgs, wait};
 use crate::prelude::*;
 use crate::problem::StateAfter;
+use crate::schema::plan::{PlanFile, PlanForm};
 use crate::staging::commit::{after_suspects_settle, plan_is_still_free};
 use crate::staging::file;
 use crate::staging::is_staged;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use shared::id::Name;
 
 use crate::exit::Exit;
-use crate::form::change::describe;
-use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::output::{Format, Output, table_lines};
 use crate::problem::{Problem, Stop};
+use crate::schema::change::describe;
+use crate::schema::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::text::{aligned, becomes, join_truncated};
 use crate::units::{count, format_bytes, format_duration, percent};
 
@@ -160,10 +160,10 @@ pub(crate) fn print(output: &mut Output, plan: PlanFile, first: Option<&str>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::plan::PlanFile;
-    use crate::form::sample;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::schema::plan::PlanFile;
+    use crate::schema::sample;
 
     fn printed(plan: PlanFile, format: Format) -> String {
         let (mut output, out, _) = captured(Some(format), false);

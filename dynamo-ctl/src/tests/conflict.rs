@@ -333,7 +333,7 @@ async fn a_bucket_becomes_linearizable_only_if_every_node_reports_no_siblings() 
             fake.queries = Box::new(move |number, query| match query {
                 Query::Status => {
                     let mut report = NodeReport::default();
-                    report.whoami = crate::form::sample::whoami(number as u64 + 1);
+                    report.whoami = crate::schema::sample::whoami(number as u64 + 1);
                     Some(Ok(Report::Status(Box::new(report))))
                 }
                 Query::Conflicts(_) if failing == Some(number) => {

@@ -7,7 +7,7 @@ use shared::wire::hint::{HintDrop, HintsKept, HintsView};
 use shared::wire::status::Liveness;
 
 use crate::fake::FakeCluster;
-use crate::form::sample;
+use crate::schema::sample;
 
 fn kept(owner: u64, count: u64) -> HintsKept {
     let bytes = Some(count * 100);

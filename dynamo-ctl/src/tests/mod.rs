@@ -19,8 +19,8 @@ use shared::wire::operation::OperationState;
 use shared::wire::plan::{Blocker, Change};
 
 use crate::fake::FakeCluster;
-use crate::form::sample;
 use crate::rewrite_help;
+use crate::schema::sample;
 
 fn words(line: &str) -> Vec<OsString> {
     line.split(' ').map(OsString::from).collect()

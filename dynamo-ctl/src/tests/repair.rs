@@ -18,7 +18,7 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::settings::BucketConfig;
 
 use crate::fake::FakeCluster;
-use crate::form::sample;
+use crate::schema::sample;
 use crate::units::now_ms;
 
 /// Makes each node report these statuses in order, then repeat the last one.

@@ -7,8 +7,8 @@ use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::conflict::{Cause, Circumstances};
 
-use crate::form::conflict::ConflictForm;
-use crate::form::sample::NOON_MS;
+use crate::schema::conflict::ConflictForm;
+use crate::schema::sample::NOON_MS;
 use crate::text::JsonBytes;
 use crate::units::format_timestamp;
 

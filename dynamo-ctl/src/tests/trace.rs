@@ -6,7 +6,7 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 
 use crate::fake::FakeCluster;
-use crate::form::trace::tests::read;
+use crate::schema::trace::tests::read;
 
 fn answer(fixture: &FakeCluster, trace: Trace) {
     fixture.with(|fake| {

@@ -3,7 +3,7 @@
 use shared::wire::operation::OperationState;
 
 use crate::fake::{FakeCluster, Step};
-use crate::form::sample;
+use crate::schema::sample;
 
 #[tokio::test]
 async fn until_succeeds_or_times_out() {

@@ -6,10 +6,10 @@ use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 
-use crate::form::plan::PlanForm;
 use crate::operation::{WaitArgs, exit_of, follow};
 use crate::poll::Poller;
 use crate::prelude::*;
+use crate::schema::plan::PlanForm;
 use crate::staging::is_staged;
 use crate::staging::report;
 use crate::staging::{plan_with, staged};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use shared::wire::settings::BucketConfig;
 use shared::wire::usage::UsageReport;
 
-use crate::form::bucket::BucketForm;
 use crate::prelude::*;
+use crate::schema::bucket::BucketForm;
 
 /// List buckets with their settings, keys and size.
 ///
@@ -75,9 +75,9 @@ mod tests {
     use shared::map::ConflictPolicy;
 
     use super::*;
-    use crate::form::sample;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::schema::sample;
 
     #[test]
     fn what_a_bucket_has_of_its_own_is_marked() {

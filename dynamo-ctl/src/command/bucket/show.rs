@@ -2,8 +2,8 @@
 
 use super::list::usage;
 use crate::cluster::buckets::unknown_bucket;
-use crate::form::bucket::BucketForm;
 use crate::prelude::*;
+use crate::schema::bucket::BucketForm;
 
 /// Show a bucket's keys, size and settings, and the origin of each setting: bucket, cluster or default.
 #[derive(Debug, Args)]

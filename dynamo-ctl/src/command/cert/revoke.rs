@@ -7,8 +7,8 @@ use shared::wire::status::Whoami;
 use crate::authority::read_pem;
 use crate::command::cert::report::not_an_identity;
 use crate::consent::{Confirm, announce};
-use crate::form::revoked::RevokedRow;
 use crate::prelude::*;
+use crate::schema::revoked::RevokedRow;
 
 /// Revoke a certificate permanently.
 ///

@@ -13,8 +13,8 @@ use shared::wire::admin::{Init, InitMember};
 use shared::wire::status::Whoami;
 
 use crate::cluster::bootstrap::{check_sites, create};
-use crate::form::replication::{QuorumForm, per_zone};
 use crate::prelude::*;
+use crate::schema::replication::{QuorumForm, per_zone};
 use crate::units::size;
 
 /// Bootstrap a cluster from waiting nodes.

@@ -6,10 +6,10 @@ use shared::wire::background::BackgroundSettings;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::settings::ClusterConfig;
 
-use crate::form::replication::{QuorumForm, ReplicationForm, per_zone};
-use crate::form::revoked::RevokedRow;
-use crate::form::transfer::limits_line;
 use crate::prelude::*;
+use crate::schema::replication::{QuorumForm, ReplicationForm, per_zone};
+use crate::schema::revoked::RevokedRow;
+use crate::schema::transfer::limits_line;
 
 /// Show the cluster's members, buckets and settings.
 ///

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use shared::wire::client::{ClockEntry, Got};
 
 use super::prose::fill;
-use crate::form::clock::{ClockEntryForm, format_clock};
-use crate::form::sibling::SiblingForm;
+use crate::schema::clock::{ClockEntryForm, format_clock};
+use crate::schema::sibling::SiblingForm;
 
 /// The characters used to draw the graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,7 +125,7 @@ mod tests {
     use crate::tests::siblings;
 
     fn drawn(got: &Got, glyphs: Glyphs) -> String {
-        let map = crate::form::sample::map();
+        let map = crate::schema::sample::map();
         let forms = SiblingForm::all(&got.siblings, &map);
         graph(&replaced(got, |entry| ClockEntryForm::of(entry, &map)), &forms, glyphs, 80).join("\n")
     }

@@ -6,9 +6,9 @@ use shared::wire::conflict::ConflictsAsked;
 use super::filters::Filters;
 use crate::args::data_args::{KeyLines, continuation_flags};
 use crate::cluster::conflicts::{Survey, Surveyor};
-use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
+use crate::schema::conflict::ConflictForm;
 
 /// How many other buckets are checked for conflicts at a time.
 const PROBE_CONCURRENCY: usize = 32;

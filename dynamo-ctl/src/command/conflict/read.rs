@@ -6,8 +6,8 @@ use dynamo_client::{Client, GetOptions};
 use shared::wire::client::{ClockEntry, Got};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
-use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
+use crate::schema::sibling::SiblingForm;
 
 /// The dots of the siblings that each replica holds.
 pub(super) type Holdings = BTreeMap<NodeId, Vec<(u64, u64)>>;
@@ -91,10 +91,10 @@ mod tests {
         let dots: Vec<ClockEntry> = got.siblings.iter().map(|sibling| sibling.dot.clone()).collect();
         let events = [answered(1, &dots), answered(2, &dots[..1]), answered(3, &[])];
         let forms = TracedRead { holdings: Some(holdings(&events)), got: got.clone() }
-            .forms(&crate::form::sample::map());
+            .forms(&crate::schema::sample::map());
         assert_eq!(forms[0].nodes.as_deref().unwrap(), ["node-1", "node-2"]);
         assert_eq!(forms[1].nodes.as_deref().unwrap(), ["node-1"]);
-        let unknown = TracedRead { holdings: None, got }.forms(&crate::form::sample::map());
+        let unknown = TracedRead { holdings: None, got }.forms(&crate::schema::sample::map());
         assert_eq!(unknown[0].nodes, None);
     }
 }

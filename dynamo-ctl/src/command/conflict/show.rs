@@ -19,11 +19,11 @@ use super::read::{self, TracedRead};
 use super::view::{HEX_WIDTH_MIN, Kind, Rendered, ValueFormat};
 use crate::args::data_args::{KeyLocation, Place, ReadArgs};
 use crate::data::read::not_found;
-use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
-use crate::form::conflict::describe_cause;
-use crate::form::sibling::SiblingForm;
 use crate::output::terminal_columns;
 use crate::prelude::*;
+use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
+use crate::schema::conflict::describe_cause;
+use crate::schema::sibling::SiblingForm;
 use crate::text::KeyEncoding;
 
 /// The output width without a terminal.

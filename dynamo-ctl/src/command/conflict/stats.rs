@@ -6,8 +6,8 @@ use shared::wire::conflict::Cause;
 
 use super::filters::Filters;
 use crate::cluster::conflicts::Surveyor;
-use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
+use crate::schema::conflict::ConflictForm;
 
 /// Count conflicts by bucket, cause, age and number of siblings.
 ///

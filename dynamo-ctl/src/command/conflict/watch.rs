@@ -7,9 +7,9 @@ use super::filters::Filters;
 use super::tracker::{ConflictTracker, Transition, TransitionKind};
 use crate::args::data_args::KeyLines;
 use crate::cluster::conflicts::{Coverage, Surveyor};
-use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
+use crate::schema::conflict::ConflictForm;
 use crate::stdio;
 use crate::units::duration;
 
@@ -194,7 +194,7 @@ impl BucketNames {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_deleted_bucket_keeps_its_name() {

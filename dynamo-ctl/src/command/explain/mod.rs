@@ -141,7 +141,7 @@ mod tests {
     fn every_cause_is_explained_under_its_code_and_its_words() {
         use shared::wire::conflict::Cause::{ConcurrentClients, NoContext, Split, TruncatedClock};
         for cause in [ConcurrentClients, NoContext, Split, TruncatedClock] {
-            let code = causes::code_of(crate::form::conflict::describe_cause(cause));
+            let code = causes::code_of(crate::schema::conflict::describe_cause(cause));
             assert_eq!(code, variant_name(&cause));
             assert!(all().any(|entry| entry.code == code), "{code}");
         }

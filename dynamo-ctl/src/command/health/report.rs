@@ -6,8 +6,8 @@ use dynamo_client::health::{PartitionHealth, Presence, Service};
 
 use super::Scenario;
 use crate::cluster::health::voters;
-use crate::form::replication::per_zone;
 use crate::prelude::*;
+use crate::schema::replication::per_zone;
 
 /// Maximum partition numbers listed in one row.
 const NAMED_MAX: usize = 8;
@@ -364,9 +364,9 @@ mod tests {
 
     use super::*;
     use crate::cluster::health::NodeFacts;
-    use crate::form::sample;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::schema::sample;
 
     fn scenario(down: &[u64], lost: &[u64]) -> Scenario {
         let view = sample::view();

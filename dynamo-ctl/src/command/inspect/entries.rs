@@ -6,8 +6,8 @@ use dynamo_client::types::{Contents, DataType, Element, Inspection, Stored};
 use shared::key::Value;
 use shared::wire::client::ClockEntry;
 
-use crate::form::clock::{ClockEntryForm, disambiguate_incarnations};
 use crate::prelude::*;
+use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations};
 
 /// So that a row fits into 80 columns.
 const ENTRY_WIDTH: usize = 20;

@@ -127,7 +127,7 @@ fn totals(inspection: &Inspection, map: &ClusterMap) -> Vec<NodeTotal> {
     for entry in &inspection.merged.entries {
         if let Element::Total(total) = entry.element {
             let (sum, starts) =
-                nodes.entry(crate::form::clock::ClockEntryForm::of(&entry.dot, map).node).or_default();
+                nodes.entry(crate::schema::clock::ClockEntryForm::of(&entry.dot, map).node).or_default();
             (*sum, *starts) = (sum.saturating_add(total), *starts + 1);
         }
     }
@@ -143,7 +143,7 @@ mod tests {
     use shared::wire::client::ClockEntry;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     /// Builds a set from `(member, writing node)` pairs.
     fn set(members: &[(&'static str, u64)]) -> Stored {

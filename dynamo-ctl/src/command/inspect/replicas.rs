@@ -3,9 +3,9 @@
 use dynamo_client::types::{Contents, DataType, Replica, Stored};
 
 use crate::dump::collection::noun;
-use crate::form::clock::ClockEntryForm;
 use crate::output::fitted;
 use crate::prelude::*;
+use crate::schema::clock::ClockEntryForm;
 use crate::units::finite_expiry;
 
 /// One node's response.

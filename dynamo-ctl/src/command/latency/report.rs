@@ -279,9 +279,9 @@ pub(super) mod tests {
     use shared::wire::telemetry::Resolution;
 
     use super::*;
-    use crate::form::sample as cluster;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::schema::sample as cluster;
 
     /// A one-second sample with the given `(latency_us, count)` gets.
     pub(in crate::command::latency) fn sample(second: u64, gets: &[(u32, u64)]) -> Sample {

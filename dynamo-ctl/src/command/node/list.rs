@@ -3,10 +3,10 @@
 use shared::wire::cluster::Status;
 use shared::wire::replication::ReplicationReport;
 
-use crate::form::node::NodeForm;
-use crate::form::replication::ReplicationForm;
 use crate::members::lookup;
 use crate::prelude::*;
+use crate::schema::node::NodeForm;
+use crate::schema::replication::ReplicationForm;
 
 /// List members and nodes waiting to join.
 ///
@@ -96,9 +96,9 @@ fn document(view: &ClusterView, report: &ReplicationReport, all: bool) -> Docume
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::schema::sample;
 
     #[test]
     fn members_and_who_waits_are_one_line_each() {

@@ -9,10 +9,10 @@ use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
 use crate::consent::{Confirm, announce};
-use crate::form::change::StagedForm;
 use crate::members::lookup;
 use crate::operation::WaitArgs;
 use crate::prelude::*;
+use crate::schema::change::StagedForm;
 use crate::staging::one_step::{Consent, OneStep};
 use crate::staging::report;
 use crate::staging::{plan_with, stage};
@@ -401,7 +401,7 @@ fn ensure_distinct(nodes: Vec<&NodeView>) -> Result<Vec<&NodeView>, Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn an_empty_zone_is_rejected_as_a_typo() {

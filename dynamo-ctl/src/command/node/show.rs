@@ -4,9 +4,9 @@ use shared::wire::cluster::Status;
 
 use super::detail::Detail;
 use crate::cluster::node_config::fetch;
-use crate::form::node::NodeForm;
 use crate::members::lookup;
 use crate::prelude::*;
+use crate::schema::node::NodeForm;
 
 /// The details are optional, so a hung node may delay the command only briefly.
 const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -100,7 +100,7 @@ fn next(form: &NodeForm, node: &NodeView, view: &ClusterView) -> Option<String> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_node_is_told_line_by_line() {

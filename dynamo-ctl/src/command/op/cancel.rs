@@ -1,10 +1,10 @@
 //! `op cancel`: rolls back a running operation.
 
 use crate::consent::announce;
-use crate::form::change::describe;
-use crate::form::operation::OperationForm;
 use crate::operation::print;
 use crate::prelude::*;
+use crate::schema::change::describe;
+use crate::schema::operation::OperationForm;
 
 /// Cancel a running operation.
 ///

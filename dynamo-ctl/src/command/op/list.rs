@@ -1,7 +1,7 @@
 //! `op list`: lists running and recent operations.
 
-use crate::form::operation::OperationForm;
 use crate::prelude::*;
+use crate::schema::operation::OperationForm;
 
 /// List running and recent operations, newest first.
 ///

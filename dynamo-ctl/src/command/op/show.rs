@@ -1,8 +1,8 @@
 //! `op show`: one operation.
 
-use crate::form::operation::OperationForm;
 use crate::operation::print;
 use crate::prelude::*;
+use crate::schema::operation::OperationForm;
 
 /// Show an operation's changes and progress, and why it is stalled if it is.
 #[derive(Debug, Args)]

@@ -2,9 +2,9 @@
 
 use shared::id::PlanId;
 
-use crate::form::change::StagedForm;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
+use crate::schema::change::StagedForm;
 use crate::staging::{file, is_staged};
 use crate::staging::{plan_with, stage_all, staged};
 

@@ -1,9 +1,9 @@
 //! `plan clear`: discards staged changes.
 
 use crate::consent::announce;
-use crate::form::change::{StagedForm, staged};
 use crate::members::freshness::require_current;
 use crate::prelude::*;
+use crate::schema::change::{StagedForm, staged};
 
 /// Discard staged changes.
 ///
@@ -66,7 +66,7 @@ fn chosen(mut staged: Vec<StagedForm>, numbers: &[u64]) -> Result<Vec<StagedForm
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn selects_all_by_default_and_rejects_unknown_numbers() {

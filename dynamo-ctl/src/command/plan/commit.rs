@@ -7,10 +7,10 @@ use shared::wire::admin::Commit;
 use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::consent::{Confirm, announce, confirm_or_prompt};
-use crate::form::plan::{PlanFile, PlanForm};
 use crate::members::lost;
 use crate::operation::{WaitArgs, wait};
 use crate::prelude::*;
+use crate::schema::plan::{PlanFile, PlanForm};
 use crate::staging::commit::{POLL_INTERVAL, after_suspects_settle};
 use crate::staging::file;
 use crate::staging::report;
@@ -238,14 +238,14 @@ fn pinned(read: Option<PlanId>, now: &PlanForm) -> Result<PlanId, Problem> {
 fn would_commit(output: &mut Output, plan: PlanForm) -> Result<Exit, Stop> {
     let lines = [vec!["would commit:".to_owned()], report::overview(&plan)].concat();
     let name = plan.plan.clone().unwrap_or_default();
-    output.summary(crate::form::plan::KIND, plan, lines, &name)?;
+    output.summary(crate::schema::plan::KIND, plan, lines, &name)?;
     Ok(Exit::Ok)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_committed_plan_is_stale() {

@@ -3,8 +3,8 @@
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 
-use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::schema::plan::PlanFile;
 use crate::staging::staged_plan;
 
 /// Write the staged plan to a file.

@@ -5,9 +5,9 @@ use shared::balance::Measure;
 use shared::wire::plan::{Objective, Proposal};
 use shared::wire::replication::PlanQuery;
 
-use crate::form::change::{ChangeForm, Kind, describe};
-use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::schema::change::{ChangeForm, Kind, describe};
+use crate::schema::plan::PlanFile;
 use crate::staging::by_load::{self, Rebalancing};
 use crate::staging::staged;
 use crate::units::percent;
@@ -187,7 +187,7 @@ mod tests {
     use shared::wire::plan::Change;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn every_change_has_a_command_that_the_command_line_understands() {

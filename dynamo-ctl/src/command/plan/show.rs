@@ -4,9 +4,9 @@ use dynamo_client::findings::background::describe;
 use shared::id::OperationId;
 use shared::wire::background::{BackgroundSettings, JobKind, Limit};
 
-use crate::form::operation::OperationForm;
-use crate::form::plan::PlanFile;
 use crate::prelude::*;
+use crate::schema::operation::OperationForm;
+use crate::schema::plan::PlanFile;
 use crate::staging::file;
 use crate::staging::report::print;
 use crate::staging::staged_plan;

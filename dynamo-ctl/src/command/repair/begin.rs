@@ -7,10 +7,10 @@ use crate::cluster::partial::partial_failure;
 use crate::command::repair::integrity;
 use crate::command::repair::scope::{Assignment, ScopeArgs};
 use crate::command::repair::wait::wait;
-use crate::form::repair::{ScopeForm, TaskForm};
 use crate::operation::WaitArgs;
 use crate::prelude::*;
 use crate::problem::StateAfter;
+use crate::schema::repair::{ScopeForm, TaskForm};
 use crate::units::percent;
 
 /// Whether to wait, and how.
@@ -259,7 +259,7 @@ impl Item for TaskRow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     fn line(node: usize, outcome: Outcome) -> TaskRow {
         TaskRow::new(&sample::view().nodes[node], outcome)

@@ -89,7 +89,7 @@ fn owners_among(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_partition_selects_current_and_incoming_owners() {

@@ -3,9 +3,9 @@
 use dynamo_client::census;
 
 use crate::cluster::partial::partial_failure;
-use crate::form::repair::{RepairForm, held_up};
 use crate::output::fitted;
 use crate::prelude::*;
+use crate::schema::repair::{RepairForm, held_up};
 
 /// The default timeout, after which a member is left out.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);

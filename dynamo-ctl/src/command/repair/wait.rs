@@ -186,7 +186,7 @@ impl Watch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     fn watched() -> WatchedTask {
         let node = sample::view().nodes[0].clone();

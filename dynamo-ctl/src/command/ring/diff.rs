@@ -58,7 +58,7 @@ fn compare(view: &ClusterView, from: &Lists, to: &Lists) -> Vec<Reassignment> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample::{ring, view};
+    use crate::schema::sample::{ring, view};
 
     #[test]
     fn only_reassigned_partitions_are_shown() {

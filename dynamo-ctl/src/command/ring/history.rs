@@ -3,8 +3,8 @@
 use shared::wire::cluster::RingChange;
 use shared::wire::replication::ReplicationReport;
 
-use crate::form::change::{ChangeForm, describe};
 use crate::prelude::*;
+use crate::schema::change::{ChangeForm, describe};
 
 /// List recent ring changes, newest first.
 #[derive(Debug, Args)]
@@ -74,7 +74,7 @@ impl Item for Version {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn the_bootstrap_is_the_first_version() {

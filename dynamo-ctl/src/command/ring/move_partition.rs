@@ -8,8 +8,8 @@ use shared::wire::status::Liveness;
 
 use crate::args::data_args::Place;
 use crate::cluster::buckets::unknown_bucket;
-use crate::form::change::StagedForm;
 use crate::prelude::*;
+use crate::schema::change::StagedForm;
 use crate::staging::{reassignment_base, stage_all};
 
 /// Stage the move of one partition.

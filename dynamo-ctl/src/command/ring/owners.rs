@@ -6,10 +6,10 @@ use shared::wire::status::Liveness;
 
 use crate::args::data_args::Place;
 use crate::cluster::buckets::unknown_bucket;
-use crate::form::node::NodeForm;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
+use crate::schema::node::NodeForm;
 
 /// Show a key's token, partition, owners and fallbacks.
 ///
@@ -167,7 +167,7 @@ impl Item for OwnerRow {
 mod tests {
     use super::Role::{Fallback, Next, Owner};
     use super::*;
-    use crate::form::sample::ring;
+    use crate::schema::sample::ring;
 
     #[test]
     fn owners_precede_next_owners_and_fallbacks() {

@@ -61,7 +61,7 @@ fn no_such_ring(error: impl Into<String>) -> Problem {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample::{ring, view};
+    use crate::schema::sample::{ring, view};
 
     #[test]
     fn an_older_ring_is_rebuilt_from_what_changed_since() {

@@ -4,11 +4,11 @@ use shared::token::{PartitionId, Partitions};
 use shared::wire::cluster::{PartitionView, Phase, RingView, Status};
 
 use crate::command::ring::strip::strip;
-use crate::form::node::NodeForm;
-use crate::form::replication::ReplicationForm;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
+use crate::schema::node::NodeForm;
+use crate::schema::replication::ReplicationForm;
 use crate::units::percent;
 
 /// Show each node's share of the ring, and the replicas moving in and out.
@@ -182,8 +182,8 @@ impl Item for PartitionRow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
     use crate::output::tests::captured;
+    use crate::schema::sample;
 
     fn printed(format: Format) -> String {
         let (mut output, out, _) = captured(Some(format), false);

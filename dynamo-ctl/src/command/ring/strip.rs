@@ -43,7 +43,7 @@ fn mark(partition: &PartitionView) -> char {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_ring_at_rest_has_no_strip() {

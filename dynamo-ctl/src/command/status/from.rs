@@ -202,7 +202,7 @@ mod tests {
 
     use super::super::tests::{peer, status};
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn who_sees_whom_is_a_matrix_with_the_silent_and_those_behind_below() {

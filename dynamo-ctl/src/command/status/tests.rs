@@ -20,9 +20,9 @@ use shared::wire::status::{Liveness, StoreStatus, Whoami};
 
 use super::*;
 use crate::fake::FakeCluster;
-use crate::form::sample;
 use crate::output::Format;
 use crate::output::tests::captured;
+use crate::schema::sample;
 
 fn map() -> ClusterMap {
     let member = |number: u16| Member {

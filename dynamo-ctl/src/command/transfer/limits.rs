@@ -2,8 +2,8 @@
 
 use shared::wire::cluster::TransferLimits;
 
-use crate::form::transfer::limits_line;
 use crate::prelude::*;
+use crate::schema::transfer::limits_line;
 use crate::units::size;
 
 /// Set the cluster's transfer limits with immediate effect, or show them.

@@ -6,10 +6,10 @@ use dynamo_client::findings::background::Activity;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::operation::{Transfer, TransferStage};
 
-use crate::form::transfer::limits_line;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
+use crate::schema::transfer::limits_line;
 
 /// The timeout after which a member is left out.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -245,8 +245,8 @@ mod tests {
     use shared::token::PartitionId;
 
     use super::*;
-    use crate::form::sample;
     use crate::output::tests::captured;
+    use crate::schema::sample;
 
     fn printed(format: Format) -> String {
         let stalled = Transfer {

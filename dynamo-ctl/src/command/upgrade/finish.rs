@@ -86,7 +86,7 @@ mod tests {
     use shared::wire::control::{Command, Query, Report};
 
     use crate::fake::FakeCluster;
-    use crate::form::sample::whoami;
+    use crate::schema::sample::whoami;
 
     #[tokio::test]
     async fn finishing_needs_the_cluster_name_as_confirmation() {

@@ -98,7 +98,7 @@ mod tests {
     use shared::wire::control::{Query, Report};
 
     use crate::fake::FakeCluster;
-    use crate::form::sample::whoami;
+    use crate::schema::sample::whoami;
 
     #[tokio::test]
     async fn an_older_release_with_the_same_protocol_is_named() {

@@ -10,8 +10,8 @@ use tokio::process::Command;
 
 use super::from::Target;
 use super::strategy::{Choice, latest_expiry};
-use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
+use crate::schema::sibling::SiblingForm;
 
 /// Minimum marker length. Markers grow if a value has lines that look like one.
 const MARKER_MIN: usize = 7;
@@ -181,7 +181,7 @@ mod tests {
 
     fn text(values: &[Option<&[u8]>]) -> Result<Merge, Problem> {
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };
-        Merge::of(&target, &siblings::got(values), &crate::form::sample::map())
+        Merge::of(&target, &siblings::got(values), &crate::schema::sample::map())
     }
 
     #[test]

@@ -12,8 +12,8 @@ use crate::cluster::buckets::known;
 use crate::data::expiry::time_to_live;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
-use crate::form::sibling::names;
 use crate::prelude::*;
+use crate::schema::sibling::names;
 
 /// The outcome of resolving one key.
 #[derive(Debug)]

@@ -10,8 +10,8 @@ use super::union::{Union, United};
 use super::warning::Warning;
 use super::with;
 use crate::data::expiry::later;
-use crate::form::sibling::names;
 use crate::prelude::*;
+use crate::schema::sibling::names;
 
 /// How a union decides between versions that it cannot merge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

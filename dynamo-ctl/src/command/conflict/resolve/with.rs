@@ -12,8 +12,8 @@ use super::from::Target;
 use super::shell;
 use crate::command::conflict::gzip;
 use crate::command::conflict::json::{BYTE_ORDER_MARK, Json, number};
-use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
+use crate::schema::sibling::SiblingForm;
 
 /// One sibling in the merge command's input.
 #[derive(Debug, Serialize)]
@@ -133,7 +133,7 @@ mod tests {
     async fn run_merge(command: &str) -> Result<String, Problem> {
         let got = siblings::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None]);
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };
-        let merged = run(command, &target, &got, &crate::form::sample::map()).await?;
+        let merged = run(command, &target, &got, &crate::schema::sample::map()).await?;
         Ok(String::from_utf8(merged.as_bytes().to_vec()).unwrap())
     }
 

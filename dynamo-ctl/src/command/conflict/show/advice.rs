@@ -8,8 +8,8 @@ use shared::wire::client::Sibling;
 use crate::command::conflict::resolve::strategy::{Prefer, age};
 use crate::command::conflict::resolve::union::Union;
 use crate::command::conflict::view::is_structured;
-use crate::form::sibling::names;
 use crate::prelude::*;
+use crate::schema::sibling::names;
 use crate::text::is_terminal_safe;
 
 /// The options of `conflict resolve`, after a sentence that introduces them.

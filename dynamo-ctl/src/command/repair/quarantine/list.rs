@@ -1,8 +1,8 @@
 //! `repair quarantine list`: lists quarantined records.
 
 use crate::command::repair::quarantine::read::Quarantine;
-use crate::form::quarantine::QuarantinedForm;
 use crate::prelude::*;
+use crate::schema::quarantine::QuarantinedForm;
 
 /// List quarantined records.
 ///

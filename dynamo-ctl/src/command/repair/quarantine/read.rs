@@ -145,7 +145,7 @@ impl QuarantinedKey {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn copies_of_a_key_are_merged_without_duplicates() {

@@ -1,8 +1,8 @@
 //! Reports the outcome for each key that was to be restored or dropped.
 
 use crate::command::repair::quarantine::read::QuarantinedKey;
-use crate::form::conflict::bucket_label;
 use crate::prelude::*;
+use crate::schema::conflict::bucket_label;
 
 /// The result for one key.
 #[derive(Debug, Serialize)]

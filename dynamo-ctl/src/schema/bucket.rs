@@ -286,7 +286,7 @@ impl Item for BucketForm {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     fn carts() -> BucketConfig {
         let mut carts = BucketConfig::new("carts".parse().unwrap());

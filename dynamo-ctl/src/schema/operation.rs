@@ -6,10 +6,10 @@ use shared::wire::cluster::ClusterView;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::replication::ReplicationReport;
 
-use crate::form::change::{ChangeForm, describe};
 use crate::members::{Members, name_of};
 use crate::output::{Column, Item, cell, or_dash};
 use crate::problem::Problem;
+use crate::schema::change::{ChangeForm, describe};
 use crate::text::variant_name;
 use crate::units::{count, format_duration, format_timestamp, percent};
 
@@ -169,7 +169,7 @@ impl Item for OperationForm {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn an_operation_tells_how_far_it_is_and_why_it_is_not_further() {

@@ -9,10 +9,10 @@ use shared::wire::plan::{Blocker, Plan, Share};
 use shared::wire::replication::PlanQuery;
 
 use crate::compat::repeats_replica_change;
-use crate::form::change::ChangeForm;
-use crate::form::replication::QuorumForm;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
+use crate::schema::change::ChangeForm;
+use crate::schema::replication::QuorumForm;
 use crate::units::{format_bytes, percent};
 
 /// The `kind` of a plan in JSON.
@@ -310,9 +310,9 @@ impl Item for ShareForm {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::form::sample;
     use crate::output::Format;
     use crate::output::tests::captured;
+    use crate::schema::sample;
 
     #[test]
     fn printed_plan_matches_the_file_format() {

@@ -109,7 +109,7 @@ mod tests {
     use shared::wire::replication::ReplicasChange;
 
     use super::*;
-    use crate::form::sample;
+    use crate::schema::sample;
 
     #[test]
     fn a_running_change_and_an_incomplete_cancellation_are_described() {

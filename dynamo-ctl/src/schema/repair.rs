@@ -7,8 +7,8 @@ use shared::wire::repair::{
     Comparison, ComparisonPurpose, HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind,
 };
 
-use crate::form::conflict::bucket_label;
 use crate::output::{Cell, Column, Item, cell};
+use crate::schema::conflict::bucket_label;
 use crate::text::variant_name;
 use crate::units::{count, format_bytes, format_duration, format_timestamp, percent};
 
@@ -325,9 +325,9 @@ mod tests {
     use shared::token::PartitionId;
 
     use super::*;
-    use crate::form::sample;
     use crate::output::tests::captured;
     use crate::output::{Document, Format};
+    use crate::schema::sample;
     use crate::text::aligned;
 
     #[test]

@@ -12,8 +12,8 @@ use shared::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep};
 use shared::wire::update::Version;
 
-use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
 use crate::output::{Column, Item, Tone, cell};
+use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
 use crate::units::format_micros;
 
 /// The width of a bar, in characters.
@@ -297,10 +297,10 @@ pub(crate) mod tests {
     use shared::wire::trace::TracedAnswer;
 
     use super::*;
-    use crate::form::sample;
-    use crate::form::verdict::TraceOutcome;
     use crate::output::tests::captured;
     use crate::output::{Document, Format};
+    use crate::schema::sample;
+    use crate::schema::verdict::TraceOutcome;
 
     fn entry(node: u64, counter: u64) -> ClockEntry {
         ClockEntry { actor: node * 16, node: Some(NodeId(node)), counter, wall_ms: sample::NOON_MS }
