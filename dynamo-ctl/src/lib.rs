@@ -3,23 +3,20 @@
 //! | module | purpose |
 //! |---|---|
 //! | `subcommand`, `command`, `prelude` | the trait that a subcommand implements; the subcommands, one per file; their common imports |
-//! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
-//! | `args` | the arguments that several commands take |
-//! | [`app`] | the context of a command: settings, profile, connections |
+//! | [`cli`] | builds the parser from the list of commands, checks the output options, and implements `--watch` |
+//! | `args` | the arguments that several commands take, and the check for remote paths |
+//! | [`app`] | the context of a command: global options, profile, connections, confirmation and Ctrl-C |
 //! | [`members`], `cluster` | queries the cluster through any member; collects and combines the state of all members |
 //! | `data`, `bulk`, [`dump`] | reads and writes one key; many keys; the format of `export` and `import` |
 //! | `staging`, `operation` | stages and commits a ring change; follows it to its end |
 //! | `settings`, `cluster_file` | changes the settings of buckets and the cluster; the file that declares them |
 //! | `authority`, `random` | the CA on disk; random bytes |
 //! | [`output`], [`schema`] | prints tables, JSON and CSV; output schemas that several commands share |
-//! | `change`, [`consent`] | checks the output options before a change; announces it, and asks for confirmation |
 //! | `compat` | reads the fields that released messages carry as text |
-//! | `remote` | rejects paths that name a remote location |
-//! | `watch`, `poll` | `--watch` and `--until`; waits for a condition |
-//! | [`progress`], [`interrupt`] | shows the progress of long operations; handles Ctrl-C |
+//! | [`progress`], `poll` | shows the progress of long operations; waits for a condition |
 //! | [`problem`], [`exit`] | errors; exit statuses |
 //! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
-//! | [`manual`], [`install`], [`completion`] | generates and installs man pages and completions; handles completion requests |
+//! | [`manual`], [`completion`] | generates and installs man pages and completions; handles completion requests |
 //!
 //! Commands do not import each other: what two of them need belongs in a module outside `command`.
 //! The wire protocol is handled by `dynamo-client`.
@@ -30,24 +27,17 @@ pub mod app;
 mod args;
 mod authority;
 mod bulk;
-mod change;
 pub mod cli;
 mod cluster;
 mod cluster_file;
 mod command;
 mod compat;
 pub mod completion;
-pub mod consent;
 mod data;
 pub mod dump;
 pub mod exit;
-#[cfg(test)]
-mod fake;
 #[cfg(fuzzing)]
 pub mod fuzz;
-pub mod global;
-pub mod install;
-pub mod interrupt;
 pub mod manual;
 pub mod members;
 mod operation;
@@ -57,7 +47,6 @@ mod prelude;
 pub mod problem;
 pub mod progress;
 mod random;
-mod remote;
 pub mod schema;
 mod settings;
 mod staging;
@@ -67,7 +56,6 @@ mod subcommand;
 mod tests;
 pub mod text;
 pub mod units;
-mod watch;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -77,8 +65,9 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use crate::app::App;
-use crate::change::Change;
+use crate::args::remote;
 use crate::cli::Invocation;
+use crate::cli::change::{self, Change};
 use crate::cluster::survey;
 use crate::exit::Exit;
 use crate::output::{Filter, Format, Output};

@@ -56,7 +56,7 @@ pub struct Output {
     pub filter: Option<Filter>,
     /// The options that point a suggested command at this command's cluster.
     pub(crate) cluster_options: String,
-    /// Whether the command has shown its effect; see [`crate::consent::announce`].
+    /// Whether the command has shown its effect; see [`crate::app::consent::announce`].
     pub(crate) has_announced: bool,
     /// Measures the terminal, which can be resized during `--watch`.
     columns: fn() -> Option<usize>,

@@ -5,4 +5,5 @@ pub(crate) mod clients;
 pub(crate) mod condition;
 pub(crate) mod data_args;
 pub(crate) mod key_list;
+pub(crate) mod remote;
 pub(crate) mod replacement;

@@ -2,8 +2,8 @@
 
 use dynamo_handouts::{Page, Shell};
 
-use crate::install::{Install, InstallDirs, InstallFile};
 use crate::manual;
+use crate::manual::install::{Install, InstallDirs, InstallFile};
 use crate::prelude::*;
 
 /// Print a completion script, or install those of all three programs.

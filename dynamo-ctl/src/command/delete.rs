@@ -6,11 +6,11 @@ mod selection;
 use dynamo_client::conditional::{Operation, Version};
 use dynamo_client::{DeleteOptions, GetOptions};
 
+use crate::app::consent::announce_key;
 use crate::args::condition;
 use crate::args::data_args::{KeyLocation, Place, WriteArgs};
 use crate::args::key_list::ListFormat;
 use crate::bulk::throttle::Limits;
-use crate::consent::announce_key;
 use crate::data::read::not_found;
 use crate::data::write::{WriteReport, print_dry_run, write_if};
 use crate::prelude::*;

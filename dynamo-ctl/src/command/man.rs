@@ -5,8 +5,8 @@ use std::process;
 
 use dynamo_handouts::Page;
 
-use crate::install::{Install, InstallDirs, InstallFile};
 use crate::manual;
+use crate::manual::install::{Install, InstallDirs, InstallFile};
 use crate::prelude::*;
 
 /// Print, write or install the man pages of all three programs.

@@ -13,9 +13,9 @@ use shared::wire::options::TokenOptions;
 use shared::wire::settings::BucketConfigPatch;
 
 use self::rate::{Rate, TokenSet};
+use crate::app::consent::{announce, confirm_or_prompt};
 use crate::cluster::buckets::unknown_bucket;
 use crate::cluster::reports::Reports;
-use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 use crate::random::random;
 use crate::settings::bucket::configure;

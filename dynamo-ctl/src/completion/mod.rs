@@ -123,7 +123,7 @@ fn candidates(context: &CompletionContext<'_>, kind: Kind) -> Vec<Candidate> {
 /// The candidates that are built into the program.
 fn builtin_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec<Candidate>> {
     Some(match kind {
-        Kind::Column => crate::change::fields_named(&context.path.join(" "))
+        Kind::Column => cli::change::fields_named(&context.path.join(" "))
             .iter()
             .map(|field| Candidate::new(field, ""))
             .collect(),

@@ -4,6 +4,7 @@
 //! embedded from there, so that one command installs everything.
 
 pub(crate) mod guides;
+pub mod install;
 mod others;
 mod recipes;
 mod refusals;

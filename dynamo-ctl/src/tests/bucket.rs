@@ -7,7 +7,7 @@ use shared::wire::admin::BucketExpects;
 use shared::wire::control::Command;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
-use crate::fake::FakeCluster;
+use crate::tests::fake::FakeCluster;
 
 fn with_carts(fixture: &FakeCluster) {
     fixture.with(|fake| {

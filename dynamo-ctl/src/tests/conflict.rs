@@ -17,7 +17,7 @@ use shared::wire::control::{Query, Report};
 use shared::wire::node::NodeReport;
 use shared::wire::rpc::{Answer, Verb};
 
-use crate::fake::FakeCluster;
+use crate::tests::fake::FakeCluster;
 use crate::tests::siblings;
 
 /// A cluster of two members that own all partitions.

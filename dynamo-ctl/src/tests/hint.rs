@@ -6,8 +6,8 @@ use shared::wire::control::{Command, Query, Report};
 use shared::wire::hint::{HintDrop, HintsKept, HintsView};
 use shared::wire::status::Liveness;
 
-use crate::fake::FakeCluster;
 use crate::schema::sample;
+use crate::tests::fake::FakeCluster;
 
 fn kept(owner: u64, count: u64) -> HintsKept {
     let bytes = Some(count * 100);

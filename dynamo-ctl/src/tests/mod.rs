@@ -2,6 +2,8 @@
 
 mod bucket;
 mod conflict;
+#[cfg(test)]
+pub(crate) mod fake;
 mod hint;
 mod repair;
 #[cfg(test)]
@@ -18,7 +20,7 @@ use shared::wire::control::Command;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::{Blocker, Change};
 
-use crate::fake::FakeCluster;
+use self::fake::FakeCluster;
 use crate::rewrite_help;
 use crate::schema::sample;
 
@@ -65,7 +67,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 
     fixture.with(|fake| {
         fake.transfers = vec![sample::transfer(600)];
-        fake.steps.extend((0..6).map(|_| -> crate::fake::Step { Box::new(|_| {}) }));
+        fake.steps.extend((0..6).map(|_| -> fake::Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| {
             let operation = &mut fake.view.operations[0];
             (operation.state, operation.settled, operation.joint) = (OperationState::Done, 2, 0);
@@ -240,7 +242,7 @@ async fn op_wait_survives_a_node_failure() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| {
         fake.view.operations = vec![sample::operation()];
-        fake.steps.extend((0..6).map(|_| -> crate::fake::Step { Box::new(|_| {}) }));
+        fake.steps.extend((0..6).map(|_| -> fake::Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| fake.view.operations[0].state = OperationState::Done));
     });
     let started = Instant::now();

@@ -17,8 +17,8 @@ use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue, Repair
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::settings::BucketConfig;
 
-use crate::fake::FakeCluster;
 use crate::schema::sample;
+use crate::tests::fake::FakeCluster;
 use crate::units::now_ms;
 
 /// Makes each node report these statuses in order, then repeat the last one.

@@ -5,8 +5,8 @@ use shared::key::Value;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 
-use crate::fake::FakeCluster;
 use crate::schema::trace::tests::read;
+use crate::tests::fake::FakeCluster;
 
 fn answer(fixture: &FakeCluster, trace: Trace) {
     fixture.with(|fake| {

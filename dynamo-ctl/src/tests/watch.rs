@@ -2,8 +2,8 @@
 
 use shared::wire::operation::OperationState;
 
-use crate::fake::{FakeCluster, Step};
 use crate::schema::sample;
+use crate::tests::fake::{FakeCluster, Step};
 
 #[tokio::test]
 async fn until_succeeds_or_times_out() {

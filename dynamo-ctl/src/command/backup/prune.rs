@@ -7,7 +7,7 @@ use super::folder::{BackupDir, Manifest};
 use super::inspect::BackupRow;
 use super::retention::Rules;
 use super::storage::Locking;
-use crate::consent::{announce, confirm_or_prompt};
+use crate::app::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 
 /// Remove old backups according to a retention policy.

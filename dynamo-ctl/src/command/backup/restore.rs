@@ -13,12 +13,12 @@ use super::salvage::Reader;
 use super::selection::Selection;
 use super::settings::Destination;
 use super::value_limit::ValueLimit;
+use crate::app::consent::{announce, confirm_or_prompt};
 use crate::bulk::apply::{ImportOptions, LineResult};
 use crate::bulk::policy::{Absent, LineOutcome, Policy};
 use crate::bulk::throttle::{Limits, Throttle};
 use crate::bulk::writes::Purpose;
 use crate::cluster::bucket_list;
-use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 use crate::settings::key_count::KeyCount;
 

@@ -1,7 +1,7 @@
 //! `bucket delete`: deletes a bucket and its keys.
 
+use crate::app::consent::{Confirm, announce};
 use crate::cluster::buckets::known;
-use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 use crate::settings::key_count::KeyCount;
 

@@ -3,10 +3,10 @@
 use shared::wire::admin::BucketExpects;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
+use crate::app::consent::announce;
 use crate::args::bucket_settings::{Settings, check};
 use crate::cluster::buckets::unknown_bucket;
 use crate::cluster_file::bucket::describe;
-use crate::consent::announce;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
 use crate::schema::bucket::BucketForm;

@@ -3,11 +3,11 @@
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 
+use crate::app::consent::announce;
 use crate::authority::passphrase::PassphraseArgs;
 use crate::authority::{authority, cluster_label, read_pem, window};
 use crate::command::cert::renew_nodes;
 use crate::command::cert::report::{CertificateOutput, not_an_identity};
-use crate::consent::announce;
 use crate::prelude::*;
 
 /// Renew a certificate, or those of all nodes.

@@ -5,11 +5,11 @@ use dynamo_transport::{Authority, Clock, Identity, Subject, credentials};
 use shared::wire::Plane;
 use shared::wire::node::RenewalRequest;
 
+use crate::app::consent::announce;
 use crate::authority::expiry;
 use crate::authority::node_ids::NodeIds;
 use crate::authority::{read_pem, window};
 use crate::cluster::node_config::fetch;
-use crate::consent::announce;
 use crate::prelude::*;
 
 #[derive(Debug, Serialize)]

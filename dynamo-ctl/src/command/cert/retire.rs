@@ -3,8 +3,8 @@
 use dynamo_transport::authority::{AuthorityInfo, describe};
 use dynamo_transport::{Authority, files};
 
+use crate::app::consent::announce;
 use crate::authority::{ca_paths, cluster_label, read_pem};
-use crate::consent::announce;
 use crate::prelude::*;
 
 /// Remove old CAs from ca.pem.

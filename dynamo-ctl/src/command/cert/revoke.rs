@@ -4,9 +4,9 @@ use dynamo_transport::{Identity, serial_in_certificate};
 use shared::wire::admin::RevokedCertificate;
 use shared::wire::status::Whoami;
 
+use crate::app::consent::{Confirm, announce};
 use crate::authority::read_pem;
 use crate::command::cert::report::not_an_identity;
-use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 use crate::schema::revoked::RevokedRow;
 

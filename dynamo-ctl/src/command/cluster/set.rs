@@ -7,8 +7,8 @@ use shared::wire::replication::PlanQuery;
 use shared::wire::settings::ClusterConfig;
 
 use super::background::BackgroundArgs;
+use crate::app::consent::announce;
 use crate::args::bucket_settings::{bad_setting, check_quorums, value_limit};
-use crate::consent::announce;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
 use crate::schema::cluster::SettingsForm;
@@ -307,7 +307,7 @@ impl SettingsChange {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::FakeCluster;
+    use crate::tests::fake::FakeCluster;
 
     #[tokio::test]
     async fn background_settings_are_refused_until_the_upgrade_is_finished() {

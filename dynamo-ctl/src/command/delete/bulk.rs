@@ -6,11 +6,11 @@ use shared::map::Bucket;
 use shared::token::Token;
 
 use super::{Delete, selection};
+use crate::app::consent::{announce, confirm_on_tty};
 use crate::bulk::audit::record_deletion;
 use crate::bulk::throttle::Throttle;
 use crate::cluster::buckets::{known, map_with};
 use crate::cluster::site_lag::SiteLag;
-use crate::consent::{announce, confirm_on_tty};
 use crate::prelude::*;
 
 /// Abort after this many failures, since the cause is then unlikely to be specific to the keys.

@@ -3,7 +3,7 @@
 use dynamo_client::findings::{Check, Diagnosis, Risk, Step};
 use tokio::process::Command;
 
-use crate::consent::{announce, confirm_or_prompt};
+use crate::app::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 
 #[derive(Debug, Args)]

@@ -1,8 +1,8 @@
 //! `hint drop`: drops the hints for an unreachable node.
 
+use crate::app::consent::{Confirm, announce};
 use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, check_outcomes, follow};
 use crate::command::hint::read::{HintReports, owner_state};
-use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 use crate::progress::Mode;
 

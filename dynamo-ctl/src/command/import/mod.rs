@@ -22,7 +22,9 @@ use self::redis::RedisArgs;
 use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
+use crate::app::consent::announce;
 use crate::args::data_args::WriteArgs;
+use crate::args::remote::{IMPORT_SOURCE, is_redis_url};
 use crate::bulk::apply::{self, ImportLine, ImportOptions, LineResult};
 use crate::bulk::batches::Batches;
 use crate::bulk::checkpoint;
@@ -33,11 +35,9 @@ use crate::bulk::replace;
 use crate::bulk::window::DEFAULT_CONCURRENCY;
 use crate::bulk::writes;
 use crate::cluster::buckets::{bucket_configs, known, linearizable_of, unknown_bucket};
-use crate::consent::announce;
 use crate::dump::line::{self, Header, Line, Record};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
-use crate::remote::{IMPORT_SOURCE, is_redis_url};
 
 /// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(100);

@@ -8,9 +8,9 @@ use shared::wire::checkup::StartCheck;
 use shared::wire::cluster::Status;
 use shared::wire::node::NodeReport;
 
+use crate::app::consent::announce;
 use crate::cluster::health::stop::{QuorumLoss, if_stopped};
 use crate::cluster::survey::{STATUS_TIMEOUT, Survey};
-use crate::consent::announce;
 use crate::members::lookup;
 use crate::poll::Poller;
 use crate::prelude::*;

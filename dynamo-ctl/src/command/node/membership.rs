@@ -8,7 +8,7 @@ use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
-use crate::consent::{Confirm, announce};
+use crate::app::consent::{Confirm, announce};
 use crate::members::lookup;
 use crate::operation::WaitArgs;
 use crate::prelude::*;

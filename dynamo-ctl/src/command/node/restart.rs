@@ -9,9 +9,9 @@ use shared::wire::node::NodeReport;
 use shared::wire::status::Liveness;
 
 use super::drain::{check_may_stop, drain, start_failure};
+use crate::app::consent::announce;
 use crate::cluster::readiness::readiness;
 use crate::cluster::survey::STATUS_TIMEOUT;
-use crate::consent::announce;
 use crate::poll::Poller;
 use crate::prelude::*;
 

@@ -1,6 +1,6 @@
 //! `op cancel`: rolls back a running operation.
 
-use crate::consent::announce;
+use crate::app::consent::announce;
 use crate::operation::print;
 use crate::prelude::*;
 use crate::schema::change::describe;

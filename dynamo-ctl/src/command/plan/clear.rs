@@ -1,6 +1,6 @@
 //! `plan clear`: discards staged changes.
 
-use crate::consent::announce;
+use crate::app::consent::announce;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
 use crate::schema::change::{StagedForm, staged};

@@ -6,7 +6,7 @@ use shared::id::{OperationId, PlanId};
 use shared::wire::admin::Commit;
 use shared::wire::replication::{PlanQuery, ReplicationReport};
 
-use crate::consent::{Confirm, announce, confirm_or_prompt};
+use crate::app::consent::{Confirm, announce, confirm_or_prompt};
 use crate::members::lost;
 use crate::operation::{WaitArgs, wait};
 use crate::prelude::*;

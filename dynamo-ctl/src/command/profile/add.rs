@@ -6,7 +6,7 @@ use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile};
 use dynamo_transport::{Credentials, Role};
 
-use crate::consent::announce;
+use crate::app::consent::announce;
 use crate::prelude::*;
 
 /// Add a profile: a cluster's addresses and the certificates to authenticate with.

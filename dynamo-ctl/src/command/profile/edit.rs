@@ -1,6 +1,6 @@
 //! `profile use` and `profile remove`.
 
-use crate::consent::announce;
+use crate::app::consent::announce;
 use crate::prelude::*;
 use crate::settings::profiles::save;
 

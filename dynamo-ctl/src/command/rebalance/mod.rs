@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use shared::balance::Measure;
 use shared::wire::replication::PlanQuery;
 
-use crate::consent::{announce, confirm_or_prompt};
+use crate::app::consent::{announce, confirm_or_prompt};
 use crate::operation::{WaitArgs, exit_of, follow};
 use crate::prelude::*;
 use crate::staging;

@@ -3,8 +3,8 @@
 use dynamo_client::Observer;
 use shared::wire::node::{NodeReport, StoreIntegrity};
 
+use crate::app::consent::announce;
 use crate::command::repair::scope::ScopeArgs;
-use crate::consent::announce;
 use crate::prelude::*;
 
 /// `None` if the node's release does not report it.

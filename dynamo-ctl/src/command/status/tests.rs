@@ -19,10 +19,10 @@ use shared::wire::plan::{Change, Staged};
 use shared::wire::status::{Liveness, StoreStatus, Whoami};
 
 use super::*;
-use crate::fake::FakeCluster;
 use crate::output::Format;
 use crate::output::tests::captured;
 use crate::schema::sample;
+use crate::tests::fake::FakeCluster;
 
 fn map() -> ClusterMap {
     let member = |number: u16| Member {

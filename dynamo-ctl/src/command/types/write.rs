@@ -3,8 +3,8 @@
 use dynamo_client::conditional::TtlCondition;
 use dynamo_client::types::{DataType, Operation, Output as Reply};
 
+use crate::app::consent::announce_key;
 use crate::args::data_args::{Place, WriteArgs};
-use crate::consent::announce_key;
 use crate::data::types::errors::{check, with_advice};
 use crate::data::types::update::{dry_run, expire, options, type_of};
 use crate::dump::collection::noun;

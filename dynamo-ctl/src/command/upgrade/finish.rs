@@ -1,7 +1,7 @@
 //! `upgrade finish`: raises the cluster's protocol, which rules out a downgrade.
 
+use crate::app::consent::{Confirm, announce};
 use crate::command::upgrade::running::{behind, common_protocol, newest, releases};
-use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 
 /// Finish an upgrade, and enable the new release's features.
@@ -85,8 +85,8 @@ mod tests {
     use shared::wire::Protocol;
     use shared::wire::control::{Command, Query, Report};
 
-    use crate::fake::FakeCluster;
     use crate::schema::sample::whoami;
+    use crate::tests::fake::FakeCluster;
 
     #[tokio::test]
     async fn finishing_needs_the_cluster_name_as_confirmation() {

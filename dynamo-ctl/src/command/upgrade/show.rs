@@ -97,8 +97,8 @@ mod tests {
     use shared::wire::Protocol;
     use shared::wire::control::{Query, Report};
 
-    use crate::fake::FakeCluster;
     use crate::schema::sample::whoami;
+    use crate::tests::fake::FakeCluster;
 
     #[tokio::test]
     async fn an_older_release_with_the_same_protocol_is_named() {

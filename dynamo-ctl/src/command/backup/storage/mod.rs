@@ -63,7 +63,7 @@ pub(super) trait Storage: Send + Sync {
 
 /// Does not access the storage yet.
 pub(super) fn at(location: &Path) -> Result<Box<dyn Storage>, Problem> {
-    Ok(match location.to_str().and_then(|url| url.strip_prefix(crate::remote::S3_SCHEME)) {
+    Ok(match location.to_str().and_then(|url| url.strip_prefix(crate::args::remote::S3_SCHEME)) {
         Some(rest) => Box::new(s3::S3::connect(rest)?),
         None => Box::new(local::Directory::new(location)),
     })

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::failed_request;
 use super::failure::{failed, is_outage, is_timeout};
-use crate::interrupt::Interrupt;
+use crate::app::interrupt::Interrupt;
 use crate::prelude::*;
 
 /// A lock does not survive a much longer outage.

@@ -17,9 +17,9 @@ use super::failure::failed;
 use super::lease::{self, Lease};
 use super::requests::Requests;
 use super::{Staged, Storage, credentials, taken};
+use crate::args::remote::S3_SCHEME;
 use crate::prelude::*;
 use crate::random::random;
-use crate::remote::S3_SCHEME;
 
 /// Larger files are uploaded in parts of this size, of which S3 allows 10,000.
 const PART_BYTES: usize = 8 << 20;

@@ -1,6 +1,6 @@
 //! The output of `cluster prepare`.
 
-use crate::consent::announce;
+use crate::app::consent::announce;
 use crate::prelude::*;
 
 #[derive(Debug, Clone, Serialize)]

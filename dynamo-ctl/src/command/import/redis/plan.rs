@@ -1,7 +1,7 @@
 //! What an import will overwrite and delete, and whether it may. This is settled before the first write.
 
 use super::target::Target;
-use crate::consent::{announce, confirm_on_tty};
+use crate::app::consent::{announce, confirm_on_tty};
 use crate::prelude::*;
 
 /// How the source differs from a bucket.

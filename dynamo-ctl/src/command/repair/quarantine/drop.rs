@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::app::consent::{announce, confirm_or_prompt};
 use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
-use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 
 /// Maximum keys per request.

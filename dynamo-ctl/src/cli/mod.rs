@@ -1,9 +1,11 @@
 //! Builds the parser from the command tree, and dispatches to the selected subcommand.
 
+pub(crate) mod change;
 mod help;
 mod search;
 mod tips;
 pub(crate) mod usage;
+pub(crate) mod watch;
 
 use std::ffi::OsString;
 
@@ -12,15 +14,15 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use dynamo_handouts::Page;
 use dynamo_handouts::manual::continued;
 
+use self::watch::WatchOptions;
+use crate::app::global::Global;
 use crate::app::{App, Intent};
 use crate::command::TASKS;
 use crate::exit::Exit;
-use crate::global::Global;
 use crate::manual;
 use crate::members::freshness::doubt_absence;
 use crate::problem::Stop;
 use crate::subcommand::{AnySubcommand, Effect, Entry, EntryKind};
-use crate::watch::{self, WatchOptions};
 
 /// Examples come first: they answer most questions.
 const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";

@@ -11,7 +11,7 @@ use crate::problem::{Problem, StateAfter};
 use crate::subcommand::{Effect, Headings};
 
 /// Every field of every command's machine output.
-const SHAPES_JSON: &str = include_str!("../shapes.json");
+const SHAPES_JSON: &str = include_str!("../../shapes.json");
 
 /// The error codes that mean only printing failed.
 const OUTPUT_ERROR_CODES: &[&str] = &["filter-failed", "output"];

@@ -1,5 +1,9 @@
 //! State shared by all commands: settings and their origins, the profile, and connections to the cluster.
 
+pub mod consent;
+pub mod global;
+pub mod interrupt;
+
 use std::time::Duration;
 
 use clap::ArgMatches;
@@ -11,9 +15,9 @@ use serde::Serialize;
 use shared::id::{ClusterId, Name};
 use shared::wire::Plane;
 
+use self::global::Global;
+use self::interrupt::Interrupt;
 use crate::exit::Exit;
-use crate::global::Global;
-use crate::interrupt::Interrupt;
 use crate::output::Output;
 use crate::problem::{Problem, Stop};
 
