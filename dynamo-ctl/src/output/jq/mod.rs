@@ -15,7 +15,7 @@ use crate::problem::Problem;
 type Data = data::JustLut<Val>;
 
 /// Extra definitions for compatibility with scripts written for jq.
-const DEFINITIONS: &str = include_str!("jq/definitions.jq");
+const DEFINITIONS: &str = include_str!("definitions.jq");
 
 /// The characters kept at each end of an error message, which may quote the whole document.
 const REASON_END_MAX: usize = 200;
