@@ -4,7 +4,7 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 
-#[path = "commands/way_out/ring_change.rs"]
+#[path = "commands/lost_nodes/ring_change.rs"]
 mod ring_change;
 
 use std::fs;

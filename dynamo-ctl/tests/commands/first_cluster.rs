@@ -3,18 +3,18 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::site::{PACKAGING, Site};
+use crate::fake_hosts::{FakeHosts, PACKAGING};
 use dynamo_ctl::manual::{BACKUP, FIRST_CLUSTER, OPERATIONS};
 use dynamo_testkit::transcript::steps;
 use dynamo_testkit::{Lab, await_until, own_network, wait::TIMEOUT};
 
 #[test]
 fn setup_backup_and_operations_guides_work() {
-    let site = Site::new();
+    let hosts = FakeHosts::new();
     let (first, later) = (steps(FIRST_CLUSTER), [steps(BACKUP), steps(OPERATIONS)].concat());
     assert!(first.len() > 10 && later.len() > 25, "a page has lost its commands");
-    first.iter().for_each(|step| site.follow(step));
-    let key = fs::read_to_string(site.lab.path().join("admin/authority/ca.key")).unwrap();
+    first.iter().for_each(|step| hosts.follow(step));
+    let key = fs::read_to_string(hosts.lab.path().join("admin/authority/ca.key")).unwrap();
     assert!(key.starts_with("-----BEGIN ENCRYPTED PRIVATE KEY-----"), "{key}");
     for key in [
         "admin/authority/ca.key",
@@ -22,28 +22,28 @@ fn setup_backup_and_operations_guides_work() {
         "admin/bundles/node-a.bundle",
         "a/etc/dynamo/node.key",
     ] {
-        let mode = fs::metadata(site.lab.path().join(key)).unwrap().permissions().mode();
+        let mode = fs::metadata(hosts.lab.path().join(key)).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "{key}");
     }
-    let members = site.lab.ctl(&["node", "list", "-o", "name"]).expect_code(0);
+    let members = hosts.lab.ctl(&["node", "list", "-o", "name"]).expect_code(0);
     assert_eq!(members.text(), "node-a\nnode-b\nnode-c\nnode-d\n");
-    later.iter().for_each(|step| site.follow(step));
+    later.iter().for_each(|step| hosts.follow(step));
 
     // The name that has just left returns as a new node, but not with its old data.
-    site.admin(0, r#"echo 'node-e = { address = "192.0.2.5:7400", zone = "rack-4" }' >> cluster.toml"#);
-    site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
+    hosts.admin(0, r#"echo 'node-e = { address = "192.0.2.5:7400", zone = "rack-4" }' >> cluster.toml"#);
+    hosts.admin(0, "dynamo-ctl cluster prepare cluster.toml");
     let install = "ssh root@192.0.2.5 dynamo-node install - < bundles/node-e.bundle";
-    assert!(site.admin(3, install).stderr.contains("has left, stop it, rename "));
-    site.expect("e", 0, "mv var/lib/dynamo var/lib/dynamo.old");
-    site.admin(0, install);
-    site.expect("e", 0, "test -s etc/dynamo/node.key.old");
-    site.admin(0, "dynamo-ctl apply cluster.toml --yes");
-    let returned = site.admin(
+    assert!(hosts.admin(3, install).stderr.contains("has left, stop it, rename "));
+    hosts.expect("e", 0, "mv var/lib/dynamo var/lib/dynamo.old");
+    hosts.admin(0, install);
+    hosts.expect("e", 0, "test -s etc/dynamo/node.key.old");
+    hosts.admin(0, "dynamo-ctl apply cluster.toml --yes");
+    let returned = hosts.admin(
         0,
         "dynamo-ctl node list --all --jq '.items[] | select(.name == \"node-e\") | .status' | sort",
     );
     assert_eq!(returned.text(), "active\nleft\n");
-    site.admin(0, "dynamo-ctl node show node-e && dynamo-ctl node drain node-e");
+    hosts.admin(0, "dynamo-ctl node show node-e && dynamo-ctl node drain node-e");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, await_until, own_network};
 use serde_json::Value;
 
-use crate::site::PACKAGING;
+use crate::fake_hosts::PACKAGING;
 
 /// A change of `severity` would restart the timer of `for`, so a finding that was critical just now stays critical.
 fn alert(code: Check) -> String {

@@ -4,69 +4,69 @@
 mod prepare;
 mod recovery;
 
-use crate::site::Site;
+use crate::fake_hosts::FakeHosts;
 use dynamo_ctl::manual::AUTHORITY;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
 
 /// Writes to every replica, and reads from every one.
-fn check_read_write(site: &Site, step: &Step, number: usize) {
+fn check_read_write(hosts: &FakeHosts, step: &Step, number: usize) {
     let (value, what) = (number.to_string(), format!("after {}$ {}", step.machine, step.command));
-    let put = site.lab.ctl(&["put", "--update", "steps", &value, "--w", "3"]);
+    let put = hosts.lab.ctl(&["put", "--update", "steps", &value, "--w", "3"]);
     assert_eq!(put.code, 0, "{what}: {}", put.stderr);
-    let read = site.lab.ctl(&["get", "steps", "--r", "3"]);
+    let read = hosts.lab.ctl(&["get", "steps", "--r", "3"]);
     assert_eq!((read.code, read.text()), (0, value.as_str()), "{what}: {}", read.stderr);
 }
 
 /// Restarts a node, which forces new handshakes on all its connections.
-fn restart(site: &Site, machine: &str) {
-    site.expect(machine, 0, "systemctl restart dynamo-node");
+fn restart(hosts: &FakeHosts, machine: &str) {
+    hosts.expect(machine, 0, "systemctl restart dynamo-node");
     let healthy = ["status", "--until", ".health == \"healthy\"", "--timeout", "50s"];
-    site.lab.ctl(&healthy).expect_code(0);
+    hosts.lab.ctl(&healthy).expect_code(0);
 }
 
 #[test]
 fn documented_ca_rotation_causes_no_downtime() {
-    let site = Site::with_three_nodes();
-    site.lab.shell("cp -r admin/admin old-admin").expect_code(0);
+    let hosts = FakeHosts::with_three_nodes();
+    hosts.lab.shell("cp -r admin/admin old-admin").expect_code(0);
     let page: Vec<Step> = steps(AUTHORITY).into_iter().filter(|step| step.machine != "ca").collect();
     assert!(page.len() > 10, "the page has lost its commands");
     for (number, step) in page.iter().enumerate() {
-        site.follow(step);
-        check_read_write(&site, step, number);
+        hosts.follow(step);
+        check_read_write(&hosts, step, number);
         if step.command.contains("--successor-of") {
-            let early = site.admin(9, "dynamo-ctl cert renew --nodes --dir successor");
+            let early = hosts.admin(9, "dynamo-ctl cert renew --nodes --dir successor");
             assert!(early.stderr.contains("does not trust the CA"), "{}", early.stderr);
         }
         if step.command == "cp successor/ca.pem admin/" {
-            let outdated = site.admin(9, "dynamo-ctl cluster prepare cluster.toml");
+            let outdated = hosts.admin(9, "dynamo-ctl cluster prepare cluster.toml");
             assert!(outdated.stderr.contains("the CA has a successor"), "{}", outdated.stderr);
-            site.admin(0, "grep node-c successor/node-ids");
+            hosts.admin(0, "grep node-c successor/node-ids");
         }
         if step.command.contains("--nodes") {
-            restart(&site, "b");
+            restart(&hosts, "b");
         }
     }
     // A bundle from before the rotation does not undo it.
-    site.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
-    ["a", "b", "c"].iter().for_each(|machine| restart(&site, machine));
-    assert_eq!(site.lab.ctl(&["get", "greeting"]).expect_code(0).text(), "hello");
-    let shown = site.lab.ctl(&["profile", "show", "-o", "json"]).expect_code(0);
+    hosts.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
+    ["a", "b", "c"].iter().for_each(|machine| restart(&hosts, machine));
+    assert_eq!(hosts.lab.ctl(&["get", "greeting"]).expect_code(0).text(), "hello");
+    let shown = hosts.lab.ctl(&["profile", "show", "-o", "json"]).expect_code(0);
     let addresses: Value = serde_json::from_slice(&shown.stdout).unwrap();
     let address = addresses["addresses"][0].as_str().unwrap_or_else(|| panic!("{addresses}"));
     let add = ["profile", "add", "late", "--cert", "old-admin/admin.pem", "--address", address];
-    site.lab.ctl(&add).expect_code(0);
-    let late = site.lab.ctl(&["--profile", "late", "get", "greeting"]).expect_code(13);
+    hosts.lab.ctl(&add).expect_code(0);
+    let late = hosts.lab.ctl(&["--profile", "late", "get", "greeting"]).expect_code(13);
     assert!(late.stderr.contains("not signed by the cluster's CA"), "{}", late.stderr);
 }
 
 #[test]
 fn certificates_from_openssl_work_and_a_missing_name_is_caught() {
-    let site = Site::new();
-    site.lab.require("type openssl");
-    steps(AUTHORITY).iter().filter(|step| step.machine == "ca").for_each(|step| site.follow(step));
-    let run = |code, line: &str| site.expect("ca", code, line);
+    let hosts = FakeHosts::new();
+    hosts.lab.require("type openssl");
+    steps(AUTHORITY).iter().filter(|step| step.machine == "ca").for_each(|step| hosts.follow(step));
+    let run = |code, line: &str| hosts.expect("ca", code, line);
     let node = "DYNAMO_NODE_LISTEN=192.0.2.1:7400 DYNAMO_NODE_DATA_DIR=data DYNAMO_NODE_TLS_CA=ca.pem DYNAMO_NODE_CONFIG=/dev/null \
         DYNAMO_NODE_TLS_CERT=node-a.pem DYNAMO_NODE_TLS_KEY=node-a.key dynamo-node";
     for (names, usage, missing) in

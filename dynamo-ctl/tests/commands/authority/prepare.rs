@@ -4,10 +4,10 @@ use std::net::Ipv4Addr;
 
 use dynamo_testkit::Output;
 
-use crate::site::Site;
+use crate::fake_hosts::FakeHosts;
 
 /// Prepares a cluster of one node in a directory of its own. Nothing listens at its address.
-fn prepare(site: &Site, code: i32, name: &str, host: &str) -> Output {
+fn prepare(site: &FakeHosts, code: i32, name: &str, host: &str) -> Output {
     let file = format!(r#"name = "{name}"\nreplicas = 1\nnode.a.address = "{host}:7400""#);
     let command = format!("dynamo-ctl cluster prepare {name}/cluster.toml --no-passphrase --timeout 50ms");
     site.admin(code, &format!("mkdir -p {name} && printf '{file}' > {name}/cluster.toml && {command}"))
@@ -15,7 +15,7 @@ fn prepare(site: &Site, code: i32, name: &str, host: &str) -> Output {
 
 #[test]
 fn only_the_dev_profile_gives_way_to_a_new_one() {
-    let site = Site::new();
+    let site = FakeHosts::new();
     for (name, note, current) in [
         ("dev", "now dev", "dev"),
         ("staging", "now staging, instead of dev", "staging"),
@@ -29,7 +29,7 @@ fn only_the_dev_profile_gives_way_to_a_new_one() {
 
 #[test]
 fn the_files_of_a_cluster_prevent_a_second_ca() {
-    let site = Site::new();
+    let site = FakeHosts::new();
     prepare(&site, 0, "one", "192.0.2.1");
     site.admin(0, "dynamo-ctl profile remove one");
     for lost in ["authority", "admin"] {
@@ -41,7 +41,7 @@ fn the_files_of_a_cluster_prevent_a_second_ca() {
 
 #[test]
 fn a_node_is_new_only_if_the_ca_knows_all_others() {
-    let site = Site::new();
+    let site = FakeHosts::new();
     let again = |code| site.admin(code, "dynamo-ctl cluster prepare one/cluster.toml --timeout 50ms");
     let add = |n: u8| {
         site.admin(0, &format!(r#"printf '\nnode.n{n}.address = "192.0.2.{n}:7400"' >> one/cluster.toml"#))
@@ -60,7 +60,7 @@ fn a_node_is_new_only_if_the_ca_knows_all_others() {
 
 #[test]
 fn a_name_that_resolves_to_loopback_is_blamed_on_etc_hosts() {
-    let site = Site::new();
+    let site = FakeHosts::new();
     // An address in hexadecimal is a host name that resolves without DNS.
     let address: Ipv4Addr = site.admin(0, "printf 192.0.2.1").text().parse().unwrap();
     prepare(&site, 0, "one", &format!("{:#x}", address.to_bits()));

@@ -5,7 +5,7 @@ use dynamo_testkit::await_until;
 use dynamo_testkit::transcript::steps;
 use dynamo_testkit::wait::TIMEOUT;
 
-use crate::site::Site;
+use crate::fake_hosts::FakeHosts;
 
 const PREPARE: &str = "dynamo-ctl cluster prepare cluster.toml";
 const READ_ALL: &str = "dynamo-ctl get greeting --r 3 --strict";
@@ -13,17 +13,17 @@ const INSTALL_A: &str = "ssh root@192.0.2.1 dynamo-node install - < bundles/node
 
 #[test]
 fn printed_commands_replace_expiring_revoked_and_expired_certificates() {
-    let mut site = Site::new();
+    let mut hosts = FakeHosts::new();
     for step in steps(FIRST_CLUSTER).iter().take_while(|step| !step.command.contains("node-d")) {
-        site.set_days_ahead(if step.command == PREPARE { -355 } else { 0 });
-        site.follow(step);
+        hosts.set_days_ahead(if step.command == PREPARE { -355 } else { 0 });
+        hosts.follow(step);
     }
-    site.admin(0, "rm -r bundles");
-    expiring(&site);
-    revoked(&site);
-    colleague(&site);
-    one_expired(&mut site);
-    all_expired(&mut site);
+    hosts.admin(0, "rm -r bundles");
+    expiring(&hosts);
+    revoked(&hosts);
+    colleague(&hosts);
+    one_expired(&mut hosts);
+    all_expired(&mut hosts);
 }
 
 /// The commands that a message gives for the machine that printed it.
@@ -31,18 +31,18 @@ fn commands(text: &str) -> Vec<String> {
     text.lines().filter_map(|line| Some(line.trim_start().strip_prefix("$ ")?.to_owned())).collect()
 }
 
-fn follow(site: &Site, lines: &[String]) {
+fn follow(hosts: &FakeHosts, lines: &[String]) {
     assert!(!lines.is_empty(), "there is no advice");
     for line in lines {
-        site.follow_advice(0, line);
+        hosts.follow_advice(0, line);
     }
 }
 
 /// Waits until `doctor` says `words`, and returns its commands.
-fn advice(site: &Site, options: &str, words: &str) -> Vec<String> {
+fn advice(hosts: &FakeHosts, options: &str, words: &str) -> Vec<String> {
     let mut text = String::new();
     let is_found = await_until(TIMEOUT, || {
-        let output = site.run("admin", &format!("dynamo-ctl doctor {options}"));
+        let output = hosts.run("admin", &format!("dynamo-ctl doctor {options}"));
         text = format!("{}{}", output.text(), output.stderr);
         text.contains(words)
     });
@@ -50,13 +50,13 @@ fn advice(site: &Site, options: &str, words: &str) -> Vec<String> {
     commands(&text)
 }
 
-fn await_all_replicas(site: &Site) {
-    let read = || site.run("admin", READ_ALL);
+fn await_all_replicas(hosts: &FakeHosts) {
+    let read = || hosts.run("admin", READ_ALL);
     assert!(await_until(TIMEOUT, || read().text() == "hello"), "{:?}", read());
 }
 
-fn stop(site: &Site, machines: &str) {
-    site.admin(
+fn stop(hosts: &FakeHosts, machines: &str) {
+    hosts.admin(
         0,
         &format!(
             "for n in {machines}; do ssh root@192.0.2.$n systemctl disable --now dynamo-node & done; wait"
@@ -64,94 +64,94 @@ fn stop(site: &Site, machines: &str) {
     );
 }
 
-fn checksums(site: &Site) -> String {
-    site.admin(0, "find . ~/config -type f -exec cksum {} + | sort").text().to_owned()
+fn checksums(hosts: &FakeHosts) -> String {
+    hosts.admin(0, "find . ~/config -type f -exec cksum {} + | sort").text().to_owned()
 }
 
-fn expiring(site: &Site) {
-    let lines = advice(site, "--only certificate-ends", " 0 unreachable");
-    follow(site, &lines);
+fn expiring(hosts: &FakeHosts) {
+    let lines = advice(hosts, "--only certificate-ends", " 0 unreachable");
+    follow(hosts, &lines);
     assert_eq!(lines.len(), 2, "one command for the nodes, and one for the profile: {lines:?}");
     for machine in ["a", "b", "c"] {
         let is_renewed =
-            site.expect(machine, 0, "dynamo-ctl cert inspect etc/dynamo/node.pem --jq '.days_left > 360'");
+            hosts.expect(machine, 0, "dynamo-ctl cert inspect etc/dynamo/node.pem --jq '.days_left > 360'");
         assert_eq!(is_renewed.text(), "true\n");
     }
 }
 
-fn revoked(site: &Site) {
+fn revoked(hosts: &FakeHosts) {
     // Its open connections still use the certificate from before the renewal.
-    site.expect("c", 0, "systemctl restart dynamo-node");
-    await_all_replicas(site);
-    site.admin(0, "dynamo-ctl cert revoke node-c --confirm node-c");
-    assert!(await_until(TIMEOUT, || site.run("admin", READ_ALL).code != 0));
-    follow(site, &advice(site, "--only cut-off --node node-c", "its certificate was revoked"));
-    await_all_replicas(site);
+    hosts.expect("c", 0, "systemctl restart dynamo-node");
+    await_all_replicas(hosts);
+    hosts.admin(0, "dynamo-ctl cert revoke node-c --confirm node-c");
+    assert!(await_until(TIMEOUT, || hosts.run("admin", READ_ALL).code != 0));
+    follow(hosts, &advice(hosts, "--only cut-off --node node-c", "its certificate was revoked"));
+    await_all_replicas(hosts);
 }
 
 /// Someone has only the cluster file.
-fn colleague(site: &Site) {
+fn colleague(hosts: &FakeHosts) {
     let prepare = format!("DYNAMO_CONFIG=$PWD/config.toml {PREPARE} --no-passphrase --timeout 1m");
     let refused =
-        site.expect("ca", 9, &format!("cp ../admin/cluster.toml . && touch config.toml && {prepare}"));
+        hosts.expect("ca", 9, &format!("cp ../admin/cluster.toml . && touch config.toml && {prepare}"));
     assert!(refused.stderr.contains("a cluster is already running at"), "{refused:?}");
-    assert_eq!(site.expect("ca", 0, "ls && cat config.toml").text(), "cluster.toml\nconfig.toml\n");
+    assert_eq!(hosts.expect("ca", 0, "ls && cat config.toml").text(), "cluster.toml\nconfig.toml\n");
 
-    site.expect(
+    hosts.expect(
         "ca",
         0,
         "DYNAMO_CONFIG=$PWD/config.toml dynamo-ctl cert init --dir authority --no-passphrase",
     );
-    assert!(site.expect("ca", 0, &prepare).stderr.contains("has another CA"));
-    let foreign = site.expect("ca", 3, INSTALL_A);
+    assert!(hosts.expect("ca", 0, &prepare).stderr.contains("has another CA"));
+    let foreign = hosts.expect("ca", 3, INSTALL_A);
     assert!(foreign.stderr.contains("keep the data directory: the bundle is from another CA"), "{foreign:?}");
 }
 
 /// Only the clock of `doctor` is ahead, so that the node can load a certificate that it finds expired.
-fn one_expired(site: &mut Site) {
-    site.admin(0, "dynamo-ctl cert renew ../b/etc/dynamo/node.pem --dir authority --days 1");
-    site.admin(0, "dynamo-ctl node reload node-b && rm -r bundles");
-    site.set_days_ahead(2);
-    let lines = advice(site, "--only certificate-ends", "the certificate of node-b");
-    site.set_days_ahead(0);
-    follow(site, &lines);
-    site.set_days_ahead(2);
-    advice(site, "--only certificate-ends", "no matching problems");
+fn one_expired(hosts: &mut FakeHosts) {
+    hosts.admin(0, "dynamo-ctl cert renew ../b/etc/dynamo/node.pem --dir authority --days 1");
+    hosts.admin(0, "dynamo-ctl node reload node-b && rm -r bundles");
+    hosts.set_days_ahead(2);
+    let lines = advice(hosts, "--only certificate-ends", "the certificate of node-b");
+    hosts.set_days_ahead(0);
+    follow(hosts, &lines);
+    hosts.set_days_ahead(2);
+    advice(hosts, "--only certificate-ends", "no matching problems");
 }
 
-fn all_expired(site: &mut Site) {
+fn all_expired(hosts: &mut FakeHosts) {
     // This leaves the CA's directory as release 0.4 made it.
-    site.admin(0, "rm -r bundles authority/node-ids");
-    site.set_days_ahead(400);
-    let lines = advice(site, "", "your certificate has expired");
+    hosts.admin(0, "rm -r bundles authority/node-ids");
+    hosts.set_days_ahead(400);
+    let lines = advice(hosts, "", "your certificate has expired");
     let [renew, prepare, installs @ ..] = lines.as_slice() else { panic!("{lines:?}") };
-    let before = checksums(site);
-    let fetches = commands(&site.follow_advice(9, prepare).stderr);
-    assert_eq!(checksums(site), before, "the refusal changed a file");
+    let before = checksums(hosts);
+    let fetches = commands(&hosts.follow_advice(9, prepare).stderr);
+    assert_eq!(checksums(hosts), before, "the refusal changed a file");
     assert!(AUTHORITY.contains(fetches[0].split_once(" cat ").unwrap().1), "{fetches:?}");
-    site.follow_advice(0, renew);
-    assert_eq!(advice(site, "", "a node's certificate has expired"), lines[1..]);
+    hosts.follow_advice(0, renew);
+    assert_eq!(advice(hosts, "", "a node's certificate has expired"), lines[1..]);
 
-    follow(site, &fetches[..1]);
-    follow(site, &commands(&site.follow_advice(9, prepare).stderr));
-    wrong_id(site);
+    follow(hosts, &fetches[..1]);
+    follow(hosts, &commands(&hosts.follow_advice(9, prepare).stderr));
+    wrong_id(hosts);
 
-    stop(site, "1 2 3");
-    let failed = site.admin(2, "ssh root@192.0.2.1 dynamo-node run");
+    stop(hosts, "1 2 3");
+    let failed = hosts.admin(2, "ssh root@192.0.2.1 dynamo-node run");
     assert!(failed.stderr.contains("cluster prepare` on the CA host"), "{failed:?}");
-    site.admin(0, "rm -r bundles");
-    site.follow_advice(0, prepare);
-    follow(site, installs);
-    await_all_replicas(site);
+    hosts.admin(0, "rm -r bundles");
+    hosts.follow_advice(0, prepare);
+    follow(hosts, installs);
+    await_all_replicas(hosts);
 }
 
 /// Release 0.4 gave bundles new ids while the cluster did not respond.
-fn wrong_id(site: &Site) {
-    site.admin(0, "echo node-a 00000000000000aa >> authority/node-ids");
-    site.admin(0, PREPARE);
-    let refused = site.admin(3, INSTALL_A).stderr;
+fn wrong_id(hosts: &FakeHosts) {
+    hosts.admin(0, "echo node-a 00000000000000aa >> authority/node-ids");
+    hosts.admin(0, PREPARE);
+    let refused = hosts.admin(3, INSTALL_A).stderr;
     assert!(!refused.contains("FORMAT") && !refused.contains("empty"), "{refused}");
-    site.follow_advice(0, refused.split('`').nth(1).unwrap());
-    let swapped = site.admin(3, &INSTALL_A.replace("node-a", "node-b"));
+    hosts.follow_advice(0, refused.split('`').nth(1).unwrap());
+    let swapped = hosts.admin(3, &INSTALL_A.replace("node-a", "node-b"));
     assert!(swapped.stderr.contains("this machine is node-a, so install"), "{swapped:?}");
 }

@@ -18,7 +18,7 @@ const ELSEWHERE: [(&str, &str, Fixes); 5] = [
         &[(Check::CertificateEnds, &["cluster prepare", HOST]), (Check::CutOff, &["cluster prepare"])],
     ),
     (
-        "commands/way_out/removed_nodes.rs",
+        "commands/lost_nodes/removed_nodes.rs",
         "a_lost_site_with_changes_of_its_own_serves_nothing_until_the_other_stops",
         &[(Check::Diverged, &["export"])],
     ),

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `fixture` | helpers that run `doctor` against a cluster |
 //! | `advice`, `commands`, `guard` | helpers that follow advice, and the check that all of it is tested |
-//! | `calm` | load, siblings and clocks, with all members up |
+//! | `all_nodes_up` | load, siblings and clocks, with all members up |
 //! | `certificates` | certificates and the CA are about to expire |
 //! | `lost` | nodes are lost for good, and hosts are reinstalled |
 //! | `replication` | the replication factor is too low, and a change of it is cancelled |
@@ -23,7 +23,7 @@
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
 
 mod advice;
-mod calm;
+mod all_nodes_up;
 mod certificates;
 mod change;
 mod checkup;
@@ -54,7 +54,7 @@ type Fixes = &'static [(Check, &'static [&'static str])];
 
 /// The lists are reliable, because [`fixture::Fixture::end`] fails unless a scenario has covered its own.
 const SCENARIOS: &[(&[Check], Fixes)] = &[
-    (calm::TRIGGERS, calm::FIXES),
+    (all_nodes_up::TRIGGERS, all_nodes_up::FIXES),
     (certificates::TRIGGERS, certificates::FIXES),
     (change::TRIGGERS, change::FIXES),
     (checkup::TRIGGERS, checkup::FIXES),
@@ -76,7 +76,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
 
 /// Findings without a scenario here, and the reason for each.
 const NOT_TRIGGERED: [(Check, &str); 10] = [
-    (Check::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
+    (Check::OwnClock, "it befalls the tool, not the cluster: `all_nodes_up` looks for it in its own way"),
     (
         Check::Failures,
         "it takes failures in five seconds in a row, which a busy machine cannot promise: the screens of `dynamo-top` have it",
@@ -88,7 +88,7 @@ const NOT_TRIGGERED: [(Check, &str); 10] = [
     (Check::Notice, "only `dynamo-top` has it"),
     (Check::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
     (Check::Twin, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
-    (Check::Diverged, "it takes a cluster that is bootstrapped twice: `way_out.rs` has one"),
+    (Check::Diverged, "it takes a cluster that is bootstrapped twice: `lost_nodes` has one"),
     (Check::HostResources, "a cluster on loopback is exempt: the `hosts` suite has real ones"),
     (Check::HotRange, "it takes more nodes than replicas: `rebalance.rs` has them"),
     (Check::Skew, "so does this one"),

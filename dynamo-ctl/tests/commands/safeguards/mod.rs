@@ -11,7 +11,7 @@ use std::thread;
 use dynamo_testkit::Output;
 
 use self::table::{CHANGES, COPIES, Guard, READS};
-use crate::site::Site;
+use crate::fake_hosts::FakeHosts;
 
 const ANNOUNCEMENT: &str = "cluster first: this will ";
 
@@ -54,7 +54,7 @@ fn every_change_accepts_yes() {
 
 #[test]
 fn every_change_is_announced_confirmed_and_based_on_a_current_view() {
-    let check = Check { site: Site::with_three_nodes(), violations: Mutex::default() };
+    let check = Check { hosts: FakeHosts::with_three_nodes(), violations: Mutex::default() };
     check.set_up();
     check.stale_node_is_not_believed();
     check.unconfirmed_lines_change_nothing();
@@ -64,14 +64,14 @@ fn every_change_is_announced_confirmed_and_based_on_a_current_view() {
 }
 
 struct Check {
-    site: Site,
+    hosts: FakeHosts,
     violations: Mutex<Vec<String>>,
 }
 
 impl Check {
     fn set_up(&self) {
         let script =
-            |lines: &str| self.site.admin(0, &format!("set -e; ctl() {{ dynamo-ctl \"$@\"; }}; {lines}"));
+            |lines: &str| self.hosts.admin(0, &format!("set -e; ctl() {{ dynamo-ctl \"$@\"; }}; {lines}"));
         script(
             r#"echo cart > keys.txt; echo '{"key":"cart","value":"imported"}' > values.jsonl
             ctl backup create backups; ctl backup create backups
@@ -90,7 +90,7 @@ impl Check {
 
     fn systemctl(&self, verb: &str, machines: &[&str]) {
         for machine in machines {
-            self.site.expect(machine, 0, &format!("systemctl {verb} --now dynamo-node"));
+            self.hosts.expect(machine, 0, &format!("systemctl {verb} --now dynamo-node"));
         }
     }
 
@@ -123,8 +123,8 @@ impl Check {
         // Changes with an unknown outcome must not land during the next check.
         self.systemctl("restart", &["c"]);
         self.systemctl("enable", &["a", "b"]);
-        self.site.admin(0, "dynamo-ctl status --until '.health == \"healthy\"' --timeout 2m");
-        self.site.admin(0, "dynamo-ctl repair start --wait");
+        self.hosts.admin(0, "dynamo-ctl status --until '.health == \"healthy\"' --timeout 2m");
+        self.hosts.admin(0, "dynamo-ctl repair start --wait");
     }
 
     fn unconfirmed_lines_change_nothing(&self) {
@@ -148,7 +148,7 @@ impl Check {
                 );
             }
             if *guard != Guard::Files && !COPIES.contains(name) {
-                self.site.run("admin", &format!("DYNAMO_PROFILE=guarded dynamo-ctl {}", confirmed(row)));
+                self.hosts.run("admin", &format!("DYNAMO_PROFILE=guarded dynamo-ctl {}", confirmed(row)));
             }
         }
         let after = self.state();
@@ -160,7 +160,7 @@ impl Check {
     fn confirmed_lines_announce_their_effect(&self) {
         for row in CHANGES.iter().filter(|(.., guard)| matches!(guard, Guard::Asks(_) | Guard::Announces)) {
             if row.0 == "plan clear" {
-                self.site.admin(0, "dynamo-ctl node weight node-a 3");
+                self.hosts.admin(0, "dynamo-ctl node weight node-a 3");
             }
             let (line, output) = (confirmed(row), self.run(&confirmed(row)));
             self.require(
@@ -177,12 +177,12 @@ impl Check {
         let script = "set -e; dynamo-ctl cluster show --jq '{version}'; dynamo-ctl export --all-buckets | grep -v began
             dynamo-ctl node list --jq '[.items[].draining]'; dynamo-ctl repair status --jq '[.items[].tasks | length]'
             cat ../[abc]/node.pid; find . \"$XDG_CONFIG_HOME\" -type d -print -o -exec cksum {} +";
-        self.site.admin(0, script).text().lines().map(str::to_owned).collect()
+        self.hosts.admin(0, script).text().lines().map(str::to_owned).collect()
     }
 
     /// Runs a line on the workstation, and checks its advice.
     fn run(&self, line: &str) -> Output {
-        let output = self.site.run("admin", &format!("dynamo-ctl --profile first {line}"));
+        let output = self.hosts.run("admin", &format!("dynamo-ctl --profile first {line}"));
         let is_broken = output.stderr.contains("panicked") || output.stderr.contains("Usage:");
         self.require(!is_broken, "did not run", line, &output);
         let discards = ["rm -r", "empty its data", "wipe"].iter().any(|words| output.stderr.contains(words));

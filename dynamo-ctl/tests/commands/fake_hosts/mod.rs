@@ -1,7 +1,7 @@
 //! Emulates the machines in the man pages, so that their commands run as written.
 //!
 //! Addresses in 192.0.2.x map to loopback, and each machine's `/etc` and `/var` to temporary directories.
-//! The scripts in `site/` replace `ssh`, `scp` and `systemctl`.
+//! The scripts in this directory replace `ssh`, `scp` and `systemctl`.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -16,7 +16,7 @@ const NODES: [&str; 5] = ["a", "b", "c", "d", "e"];
 /// Commands that would prompt for the CA's passphrase.
 const PROMPTING: [&str; 4] = ["cluster prepare", "cert init", "cert issue", "cert renew"];
 
-pub(crate) struct Site {
+pub(crate) struct FakeHosts {
     pub(crate) lab: Lab,
     network: String,
     /// The environment of every command.
@@ -25,7 +25,7 @@ pub(crate) struct Site {
 
 pub(crate) const PACKAGING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/packaging");
 
-impl Site {
+impl FakeHosts {
     /// Creates the empty machines.
     pub(crate) fn new() -> Self {
         let lab = Lab::new();
@@ -36,7 +36,7 @@ impl Site {
         .expect_code(0);
         for program in ["ssh", "scp", "systemctl", "chown"] {
             symlink(
-                format!("{}/tests/commands/site/{program}", env!("CARGO_MANIFEST_DIR")),
+                format!("{}/tests/commands/fake_hosts/{program}", env!("CARGO_MANIFEST_DIR")),
                 lab.path().join("bin").join(program),
             )
             .unwrap();
@@ -64,12 +64,12 @@ impl Site {
 
     /// Follows the first-cluster page up to its fourth node.
     pub(crate) fn with_three_nodes() -> Self {
-        let site = Self::new();
+        let hosts = Self::new();
         steps(FIRST_CLUSTER)
             .iter()
             .take_while(|step| !step.command.contains("node-d"))
-            .for_each(|step| site.follow(step));
-        site
+            .for_each(|step| hosts.follow(step));
+        hosts
     }
 
     /// Runs a command, and checks its exit status and output against the page.
