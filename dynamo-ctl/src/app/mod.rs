@@ -120,8 +120,9 @@ impl App {
 
     /// The options that point a suggested command at the same cluster. Each starts with a space.
     pub fn cluster_options(&self) -> String {
-        let config = self.global.config.as_ref().filter(|_| self.origin("config") == Origin::Flag);
-        let profile = self.global.profile.as_ref().filter(|_| self.origin("profile") != Origin::Environment);
+        let config = if self.origin("config") == Origin::Flag { self.global.config.as_ref() } else { None };
+        let profile =
+            if self.origin("profile") == Origin::Environment { None } else { self.global.profile.as_ref() };
         let config =
             config.map(|file| format!(" --config {}", dynamo_client::shell::quoted(&file.to_string_lossy())));
         config.into_iter().chain(profile.map(|name| format!(" --profile {name}"))).collect()

@@ -70,7 +70,7 @@ fn remote_start(path: &str, is_backup: bool) -> Option<&str> {
     let is_time_of_day = host.ends_with(|last: char| last.is_ascii_digit())
         && rest.bytes().take_while(u8::is_ascii_digit).count() == 2;
     let is_remote = is_backup || host.contains('@') || rest.starts_with(['/', '~']);
-    path.get(..=host.len()).filter(|_| is_remote && !is_time_of_day)
+    if is_remote && !is_time_of_day { path.get(..=host.len()) } else { None }
 }
 
 #[cfg(test)]

@@ -81,7 +81,9 @@ impl Replacement<'_> {
             self.empty.map_or(Ok(()), |empty| empty.check(output, self.key, &got))?;
             return Ok(Some(got.context));
         }
-        if let Some(empty) = self.empty.filter(|_| self.may_replace(&client.map())) {
+        if let Some(empty) = self.empty
+            && self.may_replace(&client.map())
+        {
             // This write needs no read, so it stays available while reads fail.
             match read().await {
                 Ok(got) => empty.check(output, self.key, &got)?,

@@ -137,7 +137,8 @@ impl LineResult {
     /// A rejection says that nothing was written, which is true of one sibling but not always of the line.
     fn rejected(self, error: ClientError) -> Self {
         let must_replace = |limit| format!("{limit}, so a write must replace at least one");
-        let message = match error.failure().filter(|_| self.siblings_written > 0) {
+        let failure = if self.siblings_written > 0 { error.failure() } else { None };
+        let message = match failure {
             Some(Failure::TooManySiblings { siblings, max }) => {
                 must_replace(format!("the key has {siblings} siblings (limit {max})"))
             }

@@ -37,7 +37,9 @@ pub(crate) async fn readiness(members: &Members, node: NodeId) -> Result<NodeRep
         ));
     }
     // Lag between sites must not stop a rolling restart.
-    if let Some(hints) = own.awaited_hints.filter(|_| own.uptime_ms < SITE_BACKLOG_WAIT_MS) {
+    if let Some(hints) = own.awaited_hints
+        && own.uptime_ms < SITE_BACKLOG_WAIT_MS
+    {
         return Err(format!("other sites have yet to deliver {} to it", count(hints, "write")));
     }
     Ok(own.clone())

@@ -152,7 +152,7 @@ impl WriteReport {
             self.fallbacks,
             self.durability
         ));
-        let version = self.version.as_ref().filter(|_| self.verb == "put");
+        let version = if self.verb == "put" { self.version.as_ref() } else { None };
         if output.format.is_none() {
             return version.map_or(Ok(()), |version| output.bytes(format!("{version}\n").as_bytes()));
         }

@@ -30,7 +30,10 @@ const SKEW_MIN_MS: u64 = 2_000;
 impl RedisPort {
     /// Refuses to assume the default buckets if a silent node may serve others.
     pub fn check_known(&self) -> Result<(), Problem> {
-        let Some(address) = self.silent.filter(|_| !self.is_open) else { return Ok(()) };
+        if self.is_open {
+            return Ok(());
+        }
+        let Some(address) = self.silent else { return Ok(()) };
         Err(Problem::refused("cannot tell which buckets the Redis port serves; nothing was changed")
             .because(format!("{address} did not respond, and no other node has that port open")))
     }
@@ -47,7 +50,9 @@ impl RedisPort {
         for (address, report) in &reports {
             let Ok(report) = report else { continue };
             lists.extend(report.services.get(DATABASES_SERVICE).map(|list| (list, address)));
-            offsets.extend(report.wall_ms.checked_signed_diff(asked_ms).filter(|_| report.wall_ms > 0));
+            if report.wall_ms > 0 {
+                offsets.extend(report.wall_ms.checked_signed_diff(asked_ms));
+            }
         }
         if lists.len() > 1 {
             let lists: Vec<_> = lists.iter().map(|(list, address)| format!("{address} has {list}")).collect();

@@ -63,7 +63,7 @@ pub struct SiblingOut {
 impl SiblingOut {
     /// Converts a sibling returned by a get.
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
-        let writer = sibling.dot.node.filter(|_| DataType::of_sibling(sibling).is_none());
+        let writer = if DataType::of_sibling(sibling).is_none() { sibling.dot.node } else { None };
         Self { written_by: writer.map(|node| map.name_of(node)), ..Self::without_writer(sibling) }
     }
 
@@ -86,11 +86,11 @@ impl SiblingOut {
             data_type: data_type.map(DataType::name),
             members: held.as_ref().and_then(collection::members),
             fields: held.as_ref().and_then(collection::fields),
-            value: sibling
-                .value
-                .as_ref()
-                .filter(|_| data_type.is_none())
-                .map(|value| value.as_bytes().into()),
+            value: if data_type.is_none() {
+                sibling.value.as_ref().map(|value| value.as_bytes().into())
+            } else {
+                None
+            },
             deleted: sibling.value.is_none(),
             expires_ms: finite_expiry(sibling.expires_ms),
             written_ms: sibling.wall_ms,

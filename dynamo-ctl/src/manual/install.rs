@@ -124,12 +124,14 @@ impl Install {
             .because("nothing was installed")
             .with_hint("move or delete the file, then retry"));
         }
-        for file in files.iter().filter(|_| !self.dry_run) {
-            let dir = file.path.parent().unwrap_or(Path::new("."));
-            fs::create_dir_all(dir).map_err(|error| file_error("create", dir, &error))?;
-            // A file that a crash has emptied would no longer be recognised as ours.
-            replace(&file.path, 0o666, Writers::One, |new| new.write_all(file.contents.as_bytes()))
-                .map_err(|error| file_error("write", &file.path, &error))?;
+        if !self.dry_run {
+            for file in files {
+                let dir = file.path.parent().unwrap_or(Path::new("."));
+                fs::create_dir_all(dir).map_err(|error| file_error("create", dir, &error))?;
+                // A file that a crash has emptied would no longer be recognised as ours.
+                replace(&file.path, 0o666, Writers::One, |new| new.write_all(file.contents.as_bytes()))
+                    .map_err(|error| file_error("write", &file.path, &error))?;
+            }
         }
         Ok(files.iter().map(|file| file.path.clone()).collect())
     }

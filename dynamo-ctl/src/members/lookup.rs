@@ -192,7 +192,10 @@ pub fn owner_of_name<'a>(nodes: &'a [NodeView], newcomer: &NodeView) -> Option<&
 
 /// Fails if a pending node cannot join because its name is taken.
 pub fn check_name_is_free(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Problem> {
-    let Some(owner) = owner_of_name(nodes, newcomer).filter(|_| newcomer.status == Status::Waiting) else {
+    if newcomer.status != Status::Waiting {
+        return Ok(());
+    }
+    let Some(owner) = owner_of_name(nodes, newcomer) else {
         return Ok(());
     };
     let name = &newcomer.name;

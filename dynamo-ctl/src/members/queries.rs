@@ -40,7 +40,9 @@ impl Members {
     /// The cluster-wide settings. Those of background work are `None` until the cluster supports them.
     pub async fn settings(&self) -> Result<ClusterConfig, Problem> {
         let mut settings: ClusterConfig = self.fetch(&Query::Settings).await?;
-        settings.background.take_if(|_| !self.supports(Feature::BackgroundSettings));
+        if !self.supports(Feature::BackgroundSettings) {
+            settings.background = None;
+        }
         Ok(settings)
     }
 

@@ -109,7 +109,10 @@ impl Shape {
     /// The row indices in `--sort-by` order.
     pub(super) fn order(&self, rows: &dyn Rows) -> io::Result<Vec<usize>> {
         let order: Vec<usize> = (0..rows.count()).collect();
-        let Some(by) = self.sort_by.as_ref().filter(|_| !order.is_empty()) else { return Ok(order) };
+        if order.is_empty() {
+            return Ok(order);
+        }
+        let Some(by) = &self.sort_by else { return Ok(order) };
         let (name, is_descending) = by.strip_prefix('-').map_or((by.as_str(), false), |name| (name, true));
         let fields = Fields::of_all(rows)?;
         // Prefer a field, which is typed, to a cell, whose text has to be parsed.

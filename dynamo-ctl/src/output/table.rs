@@ -107,7 +107,10 @@ fn with_natural_nodes(items: &dyn Rows, shape: &Shape, order: Vec<usize>) -> Vec
     let by = shape.sort_by.as_deref().unwrap_or("node");
     let is_by_node = ["node", "name"].contains(&by.trim_start_matches('-').to_lowercase().as_str());
     let is_node = |heading: &Heading| ["NODE", "OWNER", "OBSERVER"].contains(&heading.text);
-    let Some(column) = items.headings(true).iter().take(2).position(is_node).filter(|_| is_by_node) else {
+    if !is_by_node {
+        return order;
+    }
+    let Some(column) = items.headings(true).iter().take(2).position(is_node) else {
         return order;
     };
     let name = |row| items.cells(row, true).into_iter().nth(column).map(|cell| cell.text).unwrap_or_default();

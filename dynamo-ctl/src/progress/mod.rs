@@ -132,7 +132,7 @@ impl Display {
         activity: Option<&Activity>,
         output: &mut Output,
     ) -> io::Result<()> {
-        let activity = activity.filter(|_| !report.is_over());
+        let activity = if report.is_over() { None } else { activity };
         let footer: Vec<String> = activity.into_iter().flat_map(Activity::lines).collect();
         if let Some(bars) = &mut self.bars {
             bars.show(report);

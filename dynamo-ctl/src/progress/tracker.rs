@@ -64,7 +64,7 @@ impl Tracker {
             self.is_cancelled = true;
         }
         let in_history = view.history.iter().find(|change| change.operation == Some(operation.id));
-        let change = in_history.filter(|_| !is_cancelled(operation));
+        let change = if is_cancelled(operation) { None } else { in_history };
         let before: BTreeMap<PartitionId, &Vec<NodeId>> = change
             .map(|change| change.before.iter().map(|(partition, list)| (*partition, list)).collect())
             .unwrap_or_default();
@@ -174,7 +174,7 @@ impl Tracker {
             partitions_moving: operation.joint,
             bytes: whole.bytes,
             bytes_per_second: self.whole.bytes.per_second(),
-            time_left_ms: time_left_ms.filter(|_| stalled.is_none() && has_estimate),
+            time_left_ms: if stalled.is_none() && has_estimate { time_left_ms } else { None },
             permille: if operation.state == OperationState::Done {
                 1000
             } else {

@@ -178,7 +178,8 @@ impl PlanFile {
             file.plan.warnings.retain(|warning| !repeats_replica_change(warning, view.quorum.n(), n));
         }
         file.plan.changes.extend(others.reassignments.iter().map(ChangeForm::from));
-        file.plan.unlimited_time_ms = file.plan.time_ms.take_if(|_| view.limits.bytes_per_second == 0);
+        file.plan.unlimited_time_ms =
+            if view.limits.bytes_per_second == 0 { file.plan.time_ms.take() } else { None };
         file
     }
 

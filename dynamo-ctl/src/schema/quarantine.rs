@@ -59,7 +59,7 @@ impl QuarantinedForm {
             quarantined: format_timestamp(record.at_ms),
             bytes: record.bytes,
             damaged,
-            values: record.values.iter().filter(|_| held.is_none()).map(value).collect(),
+            values: if held.is_none() { record.values.iter().map(value).collect() } else { Vec::new() },
             members: held.as_ref().and_then(collection::members),
             fields: held.as_ref().and_then(collection::fields),
             name: preview(record.key.as_bytes(), 80),

@@ -107,7 +107,7 @@ pub fn rounds(trace: &UpdateTrace, is_convergent: bool, map: &ClusterMap) -> Vec
             dots: None,
             same: None,
             // The trace has only W.
-            reached: form.reached.filter(|_| !is_convergent || event.phase != RoundPhase::Read),
+            reached: if is_convergent && event.phase == RoundPhase::Read { None } else { form.reached },
             part: if is_convergent { NodeRole::Convergent } else { form.part },
             ..form
         })

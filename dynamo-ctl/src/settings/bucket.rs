@@ -49,7 +49,7 @@ pub(crate) fn bucket_warnings(
     cluster: Quorum,
 ) -> Vec<String> {
     let overlap = overlap_warning(cluster.n(), new.r.unwrap_or(cluster.r()), new.w.unwrap_or(cluster.w()));
-    let mut warnings = Vec::from_iter(overlap.filter(|_| !new.linearizable));
+    let mut warnings = if new.linearizable { Vec::new() } else { Vec::from_iter(overlap) };
     let is_lww = |bucket: &BucketConfig| bucket.conflict_policy == ConflictPolicy::Lww;
     if is_lww(new) && !old.is_some_and(is_lww) {
         warnings.push(

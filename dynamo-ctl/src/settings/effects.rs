@@ -53,8 +53,8 @@ pub(crate) async fn of(members: &Members, changes: &[[Settings<'_>; 2]]) -> Vec<
         let lowered =
             before.limits().into_iter().zip(after.limits()).filter(|((old, _), (new, _))| new < old);
         let mut found: Vec<String> = lowered.map(|(_, (_, writes))| format!("{writes} will fail")).collect();
-        if let Some(ms) =
-            after.1.time_to_live_ms.filter(|_| before.1.time_to_live_ms != after.1.time_to_live_ms)
+        if let Some(ms) = after.1.time_to_live_ms
+            && before.1.time_to_live_ms != after.1.time_to_live_ms
         {
             found.push(format!(
                 "new values will expire after {}, unless they have their own TTL",

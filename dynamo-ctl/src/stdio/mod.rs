@@ -34,9 +34,9 @@ const LINE_BYTES_MAX: u64 = 1024;
 /// Resolves a value argument: `-` reads standard input, `@FILE` reads a file, and anything else is literal.
 pub async fn value(argument: &OsStr, is_literal: bool) -> Result<Value, Problem> {
     let bytes = argument.as_bytes();
-    let path = match bytes.split_first().filter(|_| !is_literal) {
-        Some((b'-', [])) => None,
-        Some((b'@', name)) => Some(Path::new(OsStr::from_bytes(name))),
+    let path = match bytes.split_first() {
+        Some((b'-', [])) if !is_literal => None,
+        Some((b'@', name)) if !is_literal => Some(Path::new(OsStr::from_bytes(name))),
         _ => return Ok(Value::from(bytes.to_vec())),
     };
     read(path, VALUE_BYTES_MAX).await.map(Value::from).map_err(|error| match error.kind() {

@@ -163,7 +163,7 @@ fn set_quarantined(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
                 Some(after) => records[number].iter().position(|record| of(record) == *after)? + 1,
             };
             let record = records[number].get(place).cloned();
-            let next = record.as_ref().filter(|_| place + 1 < records[number].len()).map(of);
+            let next = if place + 1 < records[number].len() { record.as_ref().map(of) } else { None };
             Some(Ok(Report::Quarantine(Box::new(QuarantinePage {
                 records: record.into_iter().collect(),
                 next,

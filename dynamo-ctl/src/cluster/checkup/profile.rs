@@ -26,7 +26,7 @@ const RISK: &str = "the cluster cannot be found if the remaining ones are down";
 /// A one-line warning about stale profile addresses; `None` if there are none.
 pub(crate) async fn outdated(app: &App, members: &Members) -> Option<String> {
     let Diagnosis { what, command, .. } = check(app, members).await?;
-    let config = app.global.config.as_ref().filter(|_| app.origin("config") == Origin::Flag);
+    let config = if app.origin("config") == Origin::Flag { app.global.config.as_ref() } else { None };
     let config =
         config.map_or_else(String::new, |file| format!(" --config {}", quoted(&file.to_string_lossy())));
     Some(format!("{what}: {RISK}; fix with `dynamo-ctl{config} {command}`"))

@@ -54,7 +54,7 @@ pub(crate) fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
                 status.partitions_owned.saturating_sub(status.partitions_compared).saturating_sub(lacking);
             node.lacking = status.lacking.iter().copied().collect();
             node.lacks_votes = status.lacks_votes;
-            node.refuses_writes = status.store.refuses_writes.clone().filter(|_| !is_lost);
+            node.refuses_writes = if is_lost { None } else { status.store.refuses_writes.clone() };
         }
         node
     });

@@ -54,9 +54,10 @@ pub(crate) fn if_stopped(survey: &Survey, stopping: &[NodeId], needs_majorities:
         demands(&survey.map).into_iter().find_map(|(bucket, demand)| {
             let [before, after] = [&[], stopping].map(|stopped| {
                 let presence = |id| {
-                    member(id)
-                        .filter(|_| !stopped.contains(&id))
-                        .map_or(Presence::Down, |member| member.presence)
+                    if stopped.contains(&id) {
+                        return Presence::Down;
+                    }
+                    member(id).map_or(Presence::Down, |member| member.presence)
                 };
                 survey.snapshot.quorums().partitions(ring, &members, presence, lacks, demand)
             });

@@ -204,7 +204,10 @@ impl Difference {
         removes: bool,
     ) -> Result<(), Problem> {
         let wanted = self.settings.applied_to(before.clone()).local_quorums;
-        let Some(is_on) = wanted.filter(|_| wanted != before.local_quorums) else { return Ok(()) };
+        if wanted == before.local_quorums {
+            return Ok(());
+        }
+        let Some(is_on) = wanted else { return Ok(()) };
         defaults::require_local_quorums(members)?;
         let kept = members.members().filter(|member| !removes && !file.nodes.contains_key(&member.name));
         let zones_after: BTreeSet<Name> =
@@ -264,7 +267,7 @@ impl Difference {
     }
 
     fn compare_members(&mut self, file: &ClusterFile, members: &Members, removes: bool) {
-        let lost: Vec<&Name> = lost_members(file, members).filter(|_| removes).collect();
+        let lost: Vec<&Name> = if removes { lost_members(file, members).collect() } else { Vec::new() };
         for &node in &lost {
             self.add(Action::Remove, "node", node, "it is down, and is declared lost for good".to_owned());
             self.ring.changes.push(Change::Remove { node: node.clone() });

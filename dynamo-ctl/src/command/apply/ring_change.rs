@@ -38,7 +38,7 @@ impl RingChange {
                     .with_hint("run `dynamo-ctl cluster prepare`, install the node's bundle with `dynamo-node install`, and open its UDP port")
             } else {
                 let is_resumed = is_staged(&staged(&members.view, &members.replication().await?), &changes)?;
-                let unstaged = Some(changes.clone()).filter(|_| !is_resumed);
+                let unstaged = if is_resumed { None } else { Some(changes.clone()) };
                 let mut query = unstaged.clone().unwrap_or_default();
                 query.assumes_local_quorums = assumes_local_quorums;
                 let plan = plan_with(members, query).await?.plan;

@@ -70,7 +70,8 @@ impl Copier<'_> {
             |&partition: &PartitionId| self.node.is_none_or(|node| map.owners(partition).contains(&node));
         let owned: Vec<_> = task.partitions.iter().copied().filter(is_owned).collect();
         let (before, is_idle) = self.digests_before(&task, &owned).await;
-        let saved = self.saved_leaves(task.index).filter(|_| !is_idle).unwrap_or_default();
+        let saved = self.saved_leaves(task.index);
+        let saved = if is_idle { Leaves::default() } else { saved.unwrap_or_default() };
         let all: LeafSet = owned.iter().flat_map(|&partition| leaves_of(map.partitions, partition)).collect();
         let changed = self.changed(&task, &owned, &before, &saved);
         let in_base = task.partitions.iter().filter(|partition| self.base_roots.contains_key(&partition.0));
@@ -109,7 +110,7 @@ impl Copier<'_> {
             Some(self.blocking(move || dir.write_digests(&bytes)).await?)
         } else {
             let is_same = unchanged.is_all && stable.len() == owned.len();
-            self.base_digests.get(&task.index).filter(|_| is_same).cloned()
+            if is_same { self.base_digests.get(&task.index).cloned() } else { None }
         };
         copied.digests = name.map(|name| (task.index, name));
         Ok(copied)

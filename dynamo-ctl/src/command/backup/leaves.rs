@@ -88,9 +88,10 @@ impl Leaves {
                     .get(leaf)
                     .filter(|after| (after.digest, after.reap_epoch) == (before.digest, before.reap_epoch))?;
                 before.has_all_members && after.has_all_members
+            } else if unchanged.contains(&leaf) {
+                saved.get(leaf)?.has_all_members || before.has_all_members
             } else {
-                saved.get(leaf).filter(|_| unchanged.contains(&leaf))?.has_all_members
-                    || before.has_all_members
+                return None;
             };
             Some(Leaf { has_all_members, ..before })
         };

@@ -142,7 +142,8 @@ impl<'a> Destination<'a> {
 
     /// Reports the settings that differ from the backup's.
     pub(super) fn note_differences(&self, output: &mut Output) {
-        let (Some(current), name) = (self.current(), self.name()) else { return };
+        let Some(current) = self.current() else { return };
+        let name = self.name();
         if let Some((current, saved)) = self.guarantees().filter(|(current, saved)| current != saved) {
             let (difference, command) = current.compare(saved, name);
             let advice = command.map(|command| format!("; to change that, run `{command}`"));

@@ -90,8 +90,10 @@ impl Subcommand for BucketLargest {
         };
         let found = members.observer().largest_keys(map, bucket, self.limit, down, progress).await;
         display.clear();
-        let mut failure = found.error.map(Problem::from);
-        if let Some(problem) = failure.take_if(|_| coverage.partitions_read == 0) {
+        let failure = found.error.map(Problem::from);
+        if coverage.partitions_read == 0
+            && let Some(problem) = failure
+        {
             return Err(problem.into());
         }
         let rows = found.keys.into_iter().filter_map(|KeySize { bucket, key, bytes, siblings, .. }| {

@@ -79,7 +79,10 @@ impl Subcommand for BucketSet {
             };
             return Err(Problem::refused(format!("{error}; nothing was changed")).with_hint(hint).into());
         }
-        if let Some(id) = id.filter(|_| new.linearizable && !old.linearizable) {
+        if let Some(id) = id
+            && new.linearizable
+            && !old.linearizable
+        {
             convert::check(app, &members, id, &old).await?;
         }
         let mut change = BucketChange {

@@ -56,7 +56,7 @@ impl Subcommand for CertInit {
         let (certificate, key) = ca_paths(&self.dir);
         let before = self.successor_of.as_deref().map(read_pem).transpose()?;
         let inherited = self.successor_of.as_deref().and_then(Path::parent).map(NodeIds::read).transpose()?;
-        let passphrase = Some(&self.passphrase).filter(|_| !self.no_passphrase);
+        let passphrase = if self.no_passphrase { None } else { Some(&self.passphrase) };
         let cluster =
             create(&mut app.output, &self.dir, before.as_deref(), self.days, passphrase).await?.cluster();
         inherited.unwrap_or_default().record(&mut app.output, &self.dir);

@@ -109,7 +109,9 @@ impl Subcommand for CertIssue {
             NodeIds::read(&self.dir)
                 .is_ok_and(|known| known.is_complete && !known.ids.contains_key(&self.name))
         };
-        if let Some(id) = issued.identity.node.filter(|_| self.node_id.is_some() || is_new()) {
+        if let Some(id) = issued.identity.node
+            && (self.node_id.is_some() || is_new())
+        {
             NodeIds::of([(self.name.clone(), id)]).record(&mut app.output, &self.dir);
         }
         let described =

@@ -45,8 +45,10 @@ impl Subcommand for ClusterExport {
             if listeners.is_none() {
                 app.output.note(&format!("{} does not respond, so its ports are left out", node.name));
             }
-            let [http_port, redis_port] =
-                listeners.as_ref().filter(|_| common.is_none()).map_or([None; 2], |own| own.ports.map(Some));
+            let [http_port, redis_port] = match &listeners {
+                Some(own) if common.is_none() => own.ports.map(Some),
+                _ => [None; 2],
+            };
             let address = listeners.map_or_else(|| node.address.to_string(), |listeners| listeners.address);
             let weight = Some(node.weight).filter(|weight| *weight != 1);
             nodes.insert(

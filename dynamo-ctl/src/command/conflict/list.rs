@@ -180,7 +180,7 @@ impl ConflictList {
             nodes_missing: coverage.unreachable_names(),
         };
         // --after can resume only a list in token order.
-        let last = items.last().filter(|_| has_more && !is_sorted).cloned();
+        let last = if has_more && !is_sorted { items.last().cloned() } else { None };
         if output.format() == Format::Name {
             items.iter().try_for_each(|item| keys.print(output, &item.written))?;
             output.flush()?;

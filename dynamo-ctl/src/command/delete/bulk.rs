@@ -90,7 +90,9 @@ impl Delete {
             let problem = Problem::new(Exit::Partly, "keys-failed", error);
             return Err(if self.dry_run { problem } else { problem.after_change().with_hint(RESUME) }.into());
         }
-        if let Some(lag) = lag.filter(|_| !self.dry_run) {
+        if let Some(lag) = lag
+            && !self.dry_run
+        {
             let problem =
                 Problem::new(Exit::Partly, "site-behind", "keys that another site wrote may remain")
                     .because(lag)

@@ -49,7 +49,10 @@ pub(super) async fn listed(
     let list = key_list::read(app, client, place, path, format.map_or(Reading::Detect, Reading::As)).await?;
     let named: BTreeSet<&Name> = list.iter().map(|listed| listed.bucket_or(&place.bucket)).collect();
     let is_free = app.subcommand_origin("bucket") == Origin::Default;
-    let bucket = named.first().copied().filter(|_| is_free).unwrap_or(&place.bucket).clone();
+    let bucket = match named.first().copied() {
+        Some(first) if is_free => first.clone(),
+        _ => place.bucket.clone(),
+    };
     if let Some(other) = named.into_iter().find(|named| **named != bucket) {
         return Err(Problem::usage(format!(
             "the list has keys outside bucket {bucket}; nothing was deleted"

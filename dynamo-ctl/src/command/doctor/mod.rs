@@ -97,7 +97,9 @@ impl Subcommand for Doctor {
         let thresholds = wanted.thresholds();
         let (mut survey, mut findings) = self.examine(app, &thresholds).await?;
         let mut tried = Vec::new();
-        while let Some(finding) = fix::next(&findings, &tried).filter(|_| self.fixing.fix).cloned() {
+        while self.fixing.fix
+            && let Some(finding) = fix::next(&findings, &tried).cloned()
+        {
             if self.fixing.apply(app, &finding).await? {
                 let poller = Poller::new(Duration::from_millis(500), Some(self.fixing.wait));
                 let has_cleared = loop {

@@ -165,15 +165,14 @@ fn paragraph(rows: &[FindingRow], others: &[&FindingRow]) -> Vec<String> {
     }
     for symptom in symptoms {
         details.push(format!("- {}  [{}]", symptom.what, symptom.code));
-        // It names the commands that end the wait.
-        let reason = symptom.evidence.first().filter(|_| symptom.code == Check::Stalled.as_str());
-        details.extend(reason.map(|reason| format!("  {reason}")));
-        details.extend(
-            symptom
-                .advice
-                .filter(|_| symptom.severity == Severity::Critical)
-                .map(|advice| format!("  {advice}")),
-        );
+        if symptom.code == Check::Stalled.as_str() {
+            // The first evidence names the commands that end the wait.
+            let reason = symptom.evidence.first();
+            details.extend(reason.map(|reason| format!("  {reason}")));
+        }
+        if symptom.severity == Severity::Critical {
+            details.extend(symptom.advice.map(|advice| format!("  {advice}")));
+        }
     }
     if !is_past {
         details.extend(cause.advice.map(str::to_owned));

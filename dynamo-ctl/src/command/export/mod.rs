@@ -162,7 +162,7 @@ impl Subcommand for Export {
         let buckets = self.buckets(app, &map, databases.as_deref());
         let fresh =
             self.begin(&map, buckets.map_err(|not_found| unconfirmed.take().unwrap_or(not_found))?)?;
-        let unconfirmed = unconfirmed.filter(|_| is_all);
+        let unconfirmed = if is_all { unconfirmed } else { None };
         let state = self.resume_state(fresh, &mut app.output)?;
         let jobs = state.jobs(map.partitions.count());
         let counters = Arc::new(Counters::of(&state, &jobs));
@@ -213,7 +213,8 @@ impl Export {
             saved.check_matches(&fresh)?;
         }
         let is_over = saved.as_ref().is_some_and(|saved| saved.is_finished && saved.is_whole());
-        match saved.filter(|_| !is_over) {
+        let resumable = if is_over { None } else { saved };
+        match resumable {
             Some(saved) => Ok(saved),
             None if fresh.file.as_ref().is_some_and(|file| file.exists()) && !self.force => {
                 let file = self.to.display();

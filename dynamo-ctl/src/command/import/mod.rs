@@ -438,7 +438,7 @@ impl Importer<'_> {
     fn work(&self, line: u64, bytes: u64, record: Record) -> ImportLine {
         let Record { bucket, key, siblings, replaced_by } = record;
         let is_copy = self.args.bucket.is_some() && self.args.bucket != bucket;
-        let replaced_by = replaced_by.filter(|_| !is_copy && self.options.policy == Policy::Refuse);
+        let replaced_by = if !is_copy && self.options.policy == Policy::Refuse { replaced_by } else { None };
         let bucket =
             self.args.bucket.clone().or(bucket).unwrap_or_else(|| "default".parse().expect("a valid name"));
         ImportLine { line, bucket, key, siblings, replaced_by, bytes }

@@ -161,7 +161,7 @@ impl Tally {
         Self {
             summary: Summary { dry_run, ..Summary::default() },
             state,
-            checkpoint: checkpoint.filter(|_| !dry_run),
+            checkpoint: if dry_run { None } else { checkpoint },
             saved: Instant::now(),
             part: None,
             is_truncated: false,

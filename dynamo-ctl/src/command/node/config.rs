@@ -74,9 +74,9 @@ impl Subcommand for NodeConfig {
                     if let Some(error) = report.reload.and_then(|reload| reload.error) {
                         app.output.note(&format!("the last reload of {name} failed: {error}"));
                     }
-                    lines.extend(
-                        report.file.filter(|_| self.node.is_some()).map(|file| format!("file: {file}")),
-                    );
+                    if self.node.is_some() {
+                        lines.extend(report.file.map(|file| format!("file: {file}")));
+                    }
                     reports.push((name, report.settings));
                 }
                 Err(problem) if is_answered => {

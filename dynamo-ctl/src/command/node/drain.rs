@@ -66,9 +66,11 @@ impl Subcommand for NodeDrain {
         let members = Members::find(app).await?;
         let target = self.target(&members)?;
         let (nodes, mut statuses) = responding(app, &members, &target).await?;
-        for (node, status) in nodes.iter().zip(&statuses).filter(|_| !self.undo) {
-            if let Ok(Some(error)) = start_failure(&members, node, status).await {
-                app.output.note(&format!("{} would not start again: {error}", status.whoami.name));
+        if !self.undo {
+            for (node, status) in nodes.iter().zip(&statuses) {
+                if let Ok(Some(error)) = start_failure(&members, node, status).await {
+                    app.output.note(&format!("{} would not start again: {error}", status.whoami.name));
+                }
             }
         }
         let mut loss = self.check(app, &target, "nothing was changed", app.timeout()).await?;
@@ -367,7 +369,8 @@ struct Drained {
 impl Drained {
     fn new(asked: &NodeDrain, target: &Target, statuses: &[NodeReport]) -> Self {
         let is_undone = asked.undo && !asked.dry_run;
-        let drains = || statuses.iter().filter(|_| !is_undone).filter_map(|status| status.drain);
+        let draining: &[_] = if is_undone { &[] } else { statuses };
+        let drains = || draining.iter().filter_map(|status| status.drain);
         Self {
             dry_run: asked.dry_run,
             node: asked.node.as_ref().and_then(NodeRef::name).unwrap_or(&target.name).to_string(),

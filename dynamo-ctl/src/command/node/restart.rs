@@ -135,12 +135,14 @@ impl NodeRestart {
     ) -> Result<(), Stop> {
         let mut started = Instant::now();
         // They start together, since none is healthy until it sees all members.
-        for node in down.iter().filter(|_| !self.dry_run) {
-            app.output.eprint(&[format!(
-                "starting {}, which is down; its last address was {}",
-                node.name, node.address
-            )]);
-            self.run_command(node, limit).await?;
+        if !self.dry_run {
+            for node in down {
+                app.output.eprint(&[format!(
+                    "starting {}, which is down; its last address was {}",
+                    node.name, node.address
+                )]);
+                self.run_command(node, limit).await?;
+            }
         }
         for node in nodes {
             let rest = nodes.get(rows.len()..).unwrap_or_default();

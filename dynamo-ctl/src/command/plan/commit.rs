@@ -94,7 +94,10 @@ impl Subcommand for PlanCommit {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut members = Members::find(app).await?;
-        if let (Some(read), None) = (self.plan.filter(|_| !self.without_majority), &self.file) {
+        if let Some(read) = self.plan
+            && !self.without_majority
+            && self.file.is_none()
+        {
             check_still_staged(read, &members.view, &members.replication().await?)?;
         }
         let plan = self.plan_after_suspects_settle(&mut members).await?;

@@ -53,7 +53,8 @@ impl Subcommand for PlanShow {
             }
             _ => problem,
         })?;
-        let settings = members.settings().await.ok().filter(|_| app.output.format().is_table());
+        let settings = members.settings().await;
+        let settings = if app.output.format().is_table() { settings.ok() } else { None };
         let notes = settings.and_then(|settings| {
             explain_estimate(&plan, members.view.limits.bytes_per_second, settings.background?)
         });

@@ -189,7 +189,8 @@ fn check_outcomes(lines: &[TaskRow]) -> Result<(), Problem> {
     let gone: Vec<&TaskRow> = lines.iter().filter(is_gone).collect();
     if let Some(first) = gone.first() {
         let is_over = first.outcome == Outcome::Incomplete;
-        let stall_reason = first.task.as_ref().filter(|_| is_over).and_then(|task| task.stalled.as_deref());
+        let stall_reason =
+            if is_over { first.task.as_ref().and_then(|task| task.stalled.as_deref()) } else { None };
         let why = format!("{}: {}", first.node, stall_reason.unwrap_or(first.outcome.describe()));
         let why = Problem::new(Exit::Partly, "task-lost", why);
         return Err(partial_failure(gone.len(), lines.len(), "did not complete the task", &why)

@@ -110,7 +110,9 @@ impl Subcommand for TokenIssue {
             &line,
         )?;
         // Set the rate only after printing the secret, so that a failure here cannot lose it.
-        if let Some(rate) = rate.filter(|_| !dry_run) {
+        if let Some(rate) = rate
+            && !dry_run
+        {
             rate.apply(app, &members, name).await.inspect_err(|_| {
                 app.output.note(&format!(
                     "the token may have no limit; repeat `dynamo-ctl token set {name} --rate N`"

@@ -273,7 +273,7 @@ impl Trace {
         let is_undecided =
             trace.has_phases && trace.result.as_ref().is_err_and(|problem| !is_decided(problem));
         let quorum = trace.events.iter().rfind(|event| event.step == "quorum");
-        let quorum_us = quorum.filter(|_| !is_undecided).map(|event| event.at_us);
+        let quorum_us = if is_undecided { None } else { quorum.map(|event| event.at_us) };
         let (request, letter) = match &self.put {
             Some(_) => ("put", "W"),
             None if self.operations.is_empty() => ("get", "R"),

@@ -117,7 +117,8 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
         }
         let is_scan = key == Some(None) && (key_bytes.is_some() || kind == SLOW_REQUEST);
         let bucket = bucket.as_deref().map(str::as_bytes);
-        let collected = match (key.flatten().or(bare.filter(|_| fields == 1).map(InputBytes::Bytes)), items) {
+        let only_field = if fields == 1 { bare.map(InputBytes::Bytes) } else { None };
+        let collected = match (key.flatten().or(only_field), items) {
             _ if schema > Some(SCHEMA.into()) => Err("its schema is of a newer release".to_owned()),
             (Some(key), _) => {
                 self.keys.truncate(before);

@@ -141,7 +141,7 @@ impl Parser {
 
     pub(super) fn separated(&self, input: &[u8], end: u8) -> Result<List, String> {
         let keys: Vec<_> = self.split(input, end).collect::<Result<_, _>>()?;
-        let unterminated = keys.last().filter(|_| input.last() != Some(&end)).cloned();
+        let unterminated = if input.last() == Some(&end) { None } else { keys.last().cloned() };
         let keys = keys.into_iter().map(|key| Listed { key, source: None }).collect();
         Ok(List { keys, unterminated, is_ambiguous: false })
     }

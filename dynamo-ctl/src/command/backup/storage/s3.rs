@@ -39,7 +39,8 @@ impl S3 {
         let is_bucket = !bucket.is_empty()
             && bucket.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-_".contains(letter));
         // The URL is not quoted, since it may contain a password.
-        let prefix = ObjectPath::parse(prefix).ok().filter(|_| is_bucket).ok_or_else(|| {
+        let prefix = if is_bucket { ObjectPath::parse(prefix).ok() } else { None };
+        let prefix = prefix.ok_or_else(|| {
             Problem::usage("invalid S3 URL; nothing was changed")
                 .with_hint("use s3://BUCKET/PREFIX, and set AWS_ENDPOINT_URL for a server other than AWS")
         })?;

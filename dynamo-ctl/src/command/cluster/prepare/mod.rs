@@ -71,7 +71,7 @@ impl Subcommand for ClusterPrepare {
         let mut issuer = Issuer { dir: &dir, passphrase: &self.passphrase, authority: None };
         if !has_ca {
             checks::no_node_responds(&Running::ask_without_ca(&file.addresses(), timeout).await?, &dir)?;
-            let passphrase = Some(&self.passphrase).filter(|_| !self.no_passphrase);
+            let passphrase = if self.no_passphrase { None } else { Some(&self.passphrase) };
             issuer.authority =
                 Some(init::create(&mut app.output, &dir, None, init::CA_DAYS, passphrase).await?);
             app.output.note("created the CA of a new cluster; machines that already hold data accept only bundles from their own CA");

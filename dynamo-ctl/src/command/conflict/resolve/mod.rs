@@ -199,7 +199,7 @@ impl ConflictResolve {
                 timeout,
             },
             dry_run: self.dry_run,
-            save: self.save.as_deref().filter(|_| !self.dry_run).map(SaveFile::create).transpose()?,
+            save: if self.dry_run { None } else { self.save.as_deref().map(SaveFile::create).transpose()? },
         })
     }
 

@@ -149,7 +149,7 @@ impl Resolver {
         // A value that is made from tombstones alone gets the bucket's default TTL.
         let has_value = got.siblings.iter().any(|sibling| sibling.value.is_some());
         let remaining = has_value.then(|| time_to_live(expires_ms, now_ms()));
-        let time_to_live = self.put.time_to_live.or(remaining).filter(|_| value.is_some());
+        let time_to_live = if value.is_some() { self.put.time_to_live.or(remaining) } else { None };
         let options = PutOptions { context: Some(got.context.clone()), time_to_live, ..self.put };
         let written = if let Some(file) = &self.save {
             let origin = self.save(file, target, got, value.as_ref(), time_to_live).await?;

@@ -106,7 +106,7 @@ fn json_of(sibling: &Sibling) -> Option<Box<RawValue>> {
     let bytes = sibling.value.as_ref()?.as_bytes();
     let json = Json::parse(bytes).ok()?;
     let is_plain = json.is_interoperable() && !bytes.starts_with(BYTE_ORDER_MARK.as_bytes());
-    RawValue::from_string(json.to_string()).ok().filter(|_| is_plain)
+    if is_plain { RawValue::from_string(json.to_string()).ok() } else { None }
 }
 
 /// Encodes the siblings as JSON lines.

@@ -120,7 +120,7 @@ fn guess_format(start: &[u8]) -> Format {
 fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout, String> {
     // The sample may end in the middle of a line.
     let is_whole = (start.len() as u64) < SAMPLE_BYTES;
-    let end = start.iter().rposition(|byte| *byte == b'\n').filter(|_| !is_whole);
+    let end = if is_whole { None } else { start.iter().rposition(|byte| *byte == b'\n') };
     let lines = start.get(..end.unwrap_or(start.len())).unwrap_or_default();
     shared::text::decode(lines).map_err(|error| error.to_string())?;
     Layout::of(lines, &wanted.columns, separators)

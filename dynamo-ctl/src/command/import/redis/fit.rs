@@ -48,8 +48,9 @@ pub(super) fn eviction(info: &ServerInfo, targets: &[Target], output: &mut Outpu
         format!("the source has evicted {} ({policy}), but the cluster never evicts", count(evicted, "key"));
     let grows =
         |target: &&Target| target.bucket.time_to_live_ms.is_none() && info.has_lasting_keys(target.database);
-    let Some(target) = targets.iter().find(grows).filter(|_| evicted > 0 && policy.starts_with("allkeys"))
-    else {
+    let evicts_lasting_keys = evicted > 0 && policy.starts_with("allkeys");
+    let growing = if evicts_lasting_keys { targets.iter().find(grows) } else { None };
+    let Some(target) = growing else {
         output.note(&format!("{error}; allow disk space for every key until it expires or is deleted"));
         return None;
     };

@@ -180,9 +180,10 @@ impl<'a> History<'a> {
 
     async fn load(&self, name: &Name) -> Result<Option<Record>, ClientError> {
         let (map, records) = (self.client.map(), records_bucket());
-        let (Some((id, _)), Some(_)) = (map.bucket_named(name), map.bucket_named(&records)) else {
+        let Some((id, _)) = map.bucket_named(name) else { return Ok(None) };
+        if map.bucket_named(&records).is_none() {
             return Ok(None);
-        };
+        }
         let got = self.client.get(&records, &key_of(name), &self.majority()).await?;
         let value = got.siblings.last().and_then(|version| version.value.as_ref());
         let record = value.and_then(|value| serde_json::from_slice::<Record>(value.as_bytes()).ok());

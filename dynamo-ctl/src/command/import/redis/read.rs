@@ -117,7 +117,9 @@ impl Reader {
             }
             chunk_bytes += bytes;
             let candidate = Candidate { key, held, bytes };
-            if let Some(chunk) = chunks.last_mut().filter(|_| chunk_bytes <= chunk_bytes_max) {
+            if let Some(chunk) = chunks.last_mut()
+                && chunk_bytes <= chunk_bytes_max
+            {
                 chunk.push(candidate);
             } else {
                 chunk_bytes = candidate.bytes;
@@ -292,7 +294,10 @@ impl Reader {
 
     /// A field that was meant to expire must not be kept forever.
     async fn check_field_ttls(&mut self, key: &Key, version: &ImportSibling) -> Result<(), Problem> {
-        let (true, Some(Collection::Map(fields))) = (self.target.has_field_ttls, &version.collection) else {
+        if !self.target.has_field_ttls {
+            return Ok(());
+        }
+        let Some(Collection::Map(fields)) = &version.collection else {
             return Ok(());
         };
         let mut command = redis::pipe();

@@ -65,9 +65,11 @@ pub(super) fn choose(
         }
         targets.push(target(database, name, true));
     }
-    for (database, name) in port.buckets.iter().enumerate().filter(|_| only.is_none()) {
-        if targets.iter().all(|other| other.bucket.name != *name) {
-            targets.push(target(database, name, false));
+    if only.is_none() {
+        for (database, name) in port.buckets.iter().enumerate() {
+            if targets.iter().all(|other| other.bucket.name != *name) {
+                targets.push(target(database, name, false));
+            }
         }
     }
     Ok(targets)
