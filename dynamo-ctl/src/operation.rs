@@ -16,7 +16,8 @@ use crate::schema::operation::OperationForm;
 
 /// Prints one operation.
 pub(crate) fn print(output: &mut Output, form: OperationForm) -> Result<(), Stop> {
-    let (lines, name) = (form.lines(), form.operation.clone());
+    let lines = form.lines();
+    let name = form.operation.clone();
     output.summary("operation", form, lines, &name)?;
     Ok(())
 }

@@ -42,7 +42,9 @@ pub fn finite_expiry(expires_ms: Option<u64>) -> Option<u64> {
 /// Formats milliseconds in the two largest whole units, such as `1h30m`.
 pub fn format_duration(ms: u64) -> String {
     let seconds = ms / 1000;
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    let days = seconds / 86_400;
+    let hours = seconds / 3600 % 24;
+    let minutes = seconds / 60 % 60;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds}s"),
         (0, 0, _) => format!("{minutes}m{}s", seconds % 60),

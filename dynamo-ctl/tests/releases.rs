@@ -35,7 +35,8 @@ impl Releases {
     fn open() -> Self {
         let old = std::env::var_os("DYNAMO_RELEASED")
             .expect("DYNAMO_RELEASED names the directory of an earlier release");
-        let (lab, old) = (Lab::new(), Some(fs::canonicalize(old).unwrap()));
+        let lab = Lab::new();
+        let old = Some(fs::canonicalize(old).unwrap());
         lab.require("type curl redis-cli");
         lab.install(old.as_deref());
         let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
@@ -185,7 +186,8 @@ impl Releases {
         // The keys differ in their first owner, and each command enters at the next node.
         for key in 0..6 {
             for (turn, (command, reply)) in (key..).zip(steps) {
-                let (node, command) = (turn % 3 + 1, command.replace('$', &format!("{phase}:{key}")));
+                let node = turn % 3 + 1;
+                let command = command.replace('$', &format!("{phase}:{key}"));
                 assert_eq!(self.redis_at(cluster, node, &command), reply, "{command} at node-{node}");
             }
         }

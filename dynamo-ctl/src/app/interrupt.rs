@@ -32,8 +32,8 @@ impl Interrupt {
 
     /// Waits for the Ctrl-C that ends the program: the first, or the second where a command handles the first.
     pub async fn wait_for_exit(&self) {
-        let (mut int, mut term) =
-            (signal(SignalKind::interrupt()).ok(), signal(SignalKind::terminate()).ok());
+        let mut int = signal(SignalKind::interrupt()).ok();
+        let mut term = signal(SignalKind::terminate()).ok();
         self.next_signal(&mut int, &mut term).await;
         if self.is_handled.load(Relaxed) {
             self.signalled.send_replace(true);

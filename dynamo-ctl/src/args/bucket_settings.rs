@@ -289,9 +289,11 @@ mod tests {
     #[test]
     fn omitted_settings_are_unchanged() {
         let mut bucket = shared::wire::settings::BucketConfig::new("carts".parse().unwrap());
-        (bucket.r, bucket.w) = (Some(1), Some(3));
+        bucket.r = Some(1);
+        bucket.w = Some(3);
         let after = patch("--w default --siblings-max 2").unwrap().apply(&bucket);
-        (bucket.w, bucket.siblings_max) = (None, Some(2));
+        bucket.w = None;
+        bucket.siblings_max = Some(2);
         assert_eq!(after, bucket);
     }
 }

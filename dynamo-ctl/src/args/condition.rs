@@ -41,7 +41,8 @@ pub(crate) fn check(key: &Key, updated: &Updated) -> Result<(), Problem> {
     if updated.is_applied {
         return Ok(());
     }
-    let (key, version) = (preview(key.as_bytes(), 80), updated.version);
+    let key = preview(key.as_bytes(), 80);
+    let version = updated.version;
     let state = if version.is_absent() {
         "does not exist".to_owned()
     } else {

@@ -37,7 +37,8 @@ impl EmptyInput {
     fn check(self, output: &mut Output, key: &Key, got: &Got) -> Result<(), Problem> {
         let values = got.siblings.iter().flat_map(|sibling| &sibling.value);
         let bytes: u64 = values.map(|value| value.len() as u64).sum();
-        let (key, siblings) = (preview(key.as_bytes(), 80), got.siblings.len());
+        let key = preview(key.as_bytes(), 80);
+        let siblings = got.siblings.len();
         if bytes == 0 {
             return Ok(());
         }

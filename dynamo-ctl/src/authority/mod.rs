@@ -56,7 +56,8 @@ pub(crate) fn window(
     days: u32,
     clock: &Clock,
 ) -> Result<Window, Problem> {
-    let (wanted, ends) = (Window::days_from(clock.now(), days), authority.window().not_after);
+    let wanted = Window::days_from(clock.now(), days);
+    let ends = authority.window().not_after;
     if clock.now() >= ends {
         return Err(Problem::from(AuthorityError::Ended { not_after: ends })
             .with_hint("rotate the CA with `dynamo-ctl cert init --successor-of`; see dynamo-authority(7)"));

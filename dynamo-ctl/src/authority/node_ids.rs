@@ -114,7 +114,8 @@ mod tests {
 
         #[test]
         fn the_last_id_of_each_name_is_kept(updates in vec((node_ids(), any::<bool>()), 0..6)) {
-            let (mut text, mut expected) = (String::new(), NodeIds::default());
+            let mut text = String::new();
+            let mut expected = NodeIds::default();
             for (update, is_edited) in updates {
                 if is_edited {
                     text = text.trim_end().replace('\n', "\r\n");

@@ -24,7 +24,8 @@ pub(crate) fn is_sealed(key_pem: &str) -> bool {
 
 /// Encrypts a key.
 pub(crate) fn seal(key_pem: &str, passphrase: &Passphrase) -> Result<String, Problem> {
-    let (salt, iv): ([u8; 16], [u8; 16]) = (random()?, random()?);
+    let salt: [u8; 16] = random()?;
+    let iv: [u8; 16] = random()?;
     let failed = |what: &dyn std::fmt::Display| {
         passphrase_error("the key cannot be encrypted").because(what.to_string())
     };

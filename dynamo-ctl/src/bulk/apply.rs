@@ -191,7 +191,9 @@ impl LineResult {
     /// Describes the failure in one line.
     pub(crate) fn describe(&self) -> String {
         let key = self.key_preview().map_or_else(String::new, |key| format!(" `{key}`:"));
-        let (noun, line, error) = (self.noun, self.line, self.error.as_deref().unwrap_or_default());
+        let noun = self.noun;
+        let line = self.line;
+        let error = self.error.as_deref().unwrap_or_default();
         let cause = self.cause.as_ref().map_or_else(String::new, |cause| format!(" ({cause})"));
         let some = match self.siblings_written {
             0 => String::new(),
@@ -222,8 +224,11 @@ struct Planned<'a> {
 
 /// Imports lines with distinct keys. The results are in the order of the line numbers.
 pub(crate) async fn apply(client: Client, lines: Vec<ImportLine>, options: ImportOptions) -> Vec<LineResult> {
-    let (map, now) = (client.map(), now_ms());
-    let (mut results, mut valid, mut begun) = (Vec::with_capacity(lines.len()), Vec::new(), Vec::new());
+    let map = client.map();
+    let now = now_ms();
+    let mut results = Vec::with_capacity(lines.len());
+    let mut valid = Vec::new();
+    let mut begun = Vec::new();
     for mut work in lines {
         let result = drop_expired(&mut work, now);
         match map.bucket_named(&work.bucket) {
@@ -238,8 +243,11 @@ pub(crate) async fn apply(client: Client, lines: Vec<ImportLine>, options: Impor
         }
     }
     let keys: Vec<_> = valid.iter().map(|work| (work.bucket.clone(), work.key.clone())).collect();
-    let (read, mut planned) = (client.get_any_batch(&keys, &options.get).await, Vec::new());
-    let (client, options, mut replacements) = (&client, &options, Vec::new());
+    let read = client.get_any_batch(&keys, &options.get).await;
+    let mut planned = Vec::new();
+    let client = &client;
+    let options = &options;
+    let mut replacements = Vec::new();
     for ((work, (result, policy, keeps_siblings)), got) in valid.iter().zip(begun).zip(read) {
         let got = match got {
             Ok(got) => got,
@@ -330,7 +338,8 @@ fn plan(work: &ImportLine, got: &Got, policy: ConflictPolicy, read_ms: u64, opti
         }
         Decision::SiblingsUnsupported => Plan::Fail(siblings_unsupported(&work.bucket)),
         Decision::Write { indexes, in_place, outcome } => {
-            let (overwrites, has_history) = (options.policy == Policy::Update, !got.clock.is_empty());
+            let overwrites = options.policy == Policy::Update;
+            let has_history = !got.clock.is_empty();
             let purpose = if work.replaced_by.is_some() { Purpose::Undo } else { options.purpose };
             let target = Target { purpose, outcome, overwrites, policy, in_place, has_history, read_ms };
             Plan::Write(target, indexes)
@@ -347,7 +356,8 @@ async fn write(
 ) {
     let mut checks = Vec::new();
     while !lines.is_empty() {
-        let (mut writing, mut batch) = (Vec::new(), Vec::new());
+        let mut writing = Vec::new();
+        let mut batch = Vec::new();
         for mut line in lines.drain(..) {
             match line.writes.next() {
                 None if line.target.policy == ConflictPolicy::Lww && line.work.siblings.len() > 1 => checks

@@ -21,7 +21,8 @@ impl Ranges {
     pub(crate) fn insert_span(&mut self, mut first: u64, mut last: u64) {
         while let Some((begin, end)) = self.touching(first, last) {
             self.spans.remove(&begin);
-            (first, last) = (first.min(begin), last.max(end));
+            first = first.min(begin);
+            last = last.max(end);
         }
         self.spans.insert(first, last);
     }

@@ -79,7 +79,9 @@ mod tests {
     #[test]
     fn only_the_result_of_the_resolve_is_replaced() {
         use LineOutcome::{Added, Kept, Replaced, Unchanged};
-        let (a, b, merged) = (Some("a"), Some("b"), Some("merged"));
+        let a = Some("a");
+        let b = Some("b");
+        let merged = Some("merged");
         for (case, result, found, expected) in [
             ("resolved", merged, &[(merged, 5)][..], Replaced),
             ("never resolved", merged, &[(a, 1), (b, 2)], Unchanged),

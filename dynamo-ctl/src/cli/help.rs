@@ -18,8 +18,10 @@ pub(super) fn with_pointer(command: Command) -> Command {
 
 /// Lists the commands under their tasks: only the names for `-h`, and with descriptions for `--help`.
 pub(super) fn by_task(root: Command) -> Command {
-    let (header, literal) = (*root.get_styles().get_header(), *root.get_styles().get_literal());
-    let (mut short, mut long) = (Vec::new(), Vec::new());
+    let header = *root.get_styles().get_header();
+    let literal = *root.get_styles().get_literal();
+    let mut short = Vec::new();
+    let mut long = Vec::new();
     for (task, entries) in TASKS {
         let names: Vec<_> = entries.iter().map(|entry| entry.name).collect();
         short.push(format!("  {task:13}{literal}{}{literal:#}\n", names.join(", ")));

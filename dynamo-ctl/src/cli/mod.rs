@@ -171,7 +171,8 @@ impl Invocation {
     /// Finds the subcommand and parses its arguments.
     pub(crate) fn new(mut matches: &ArgMatches) -> Result<Self, clap::Error> {
         let global = Global::from_arg_matches(matches)?;
-        let (mut names, mut level) = (Vec::new(), top_level().collect::<Vec<_>>());
+        let mut names = Vec::new();
+        let mut level = top_level().collect::<Vec<_>>();
         while let Some((name, child)) = matches.subcommand()
             && let Some(&entry) = level.iter().find(|entry| entry.name == name)
         {
@@ -253,7 +254,8 @@ mod tests {
         fn check(command: &mut Command) {
             let name = command.get_name().to_owned();
             let help = command.render_help().to_string();
-            let (examples, usage) = (help.find("Examples:"), help.find("Usage:"));
+            let examples = help.find("Examples:");
+            let usage = help.find("Usage:");
             assert!(examples.is_some() && examples < usage, "{name}:\n{help}");
             let written = command.get_before_help().unwrap().to_string();
             assert!(written.lines().all(|line| line.len() <= 80), "a terminal would break {written}");

@@ -44,7 +44,9 @@ pub(crate) async fn bucket_configs(
     app: &mut App,
     client: &Client,
 ) -> Option<BTreeMap<BucketId, BucketConfig>> {
-    let (map, observer, query) = (client.map(), app.observer().await.ok()?, Query::Buckets);
+    let map = client.map();
+    let observer = app.observer().await.ok()?;
+    let query = Query::Buckets;
     let fetch = |address| observer.fetch::<BTreeMap<BucketId, BucketConfig>>(address, &query);
     let mut answers: FuturesUnordered<_> = map.members.values().map(|member| fetch(member.address)).collect();
     loop {

@@ -110,7 +110,8 @@ impl Survey<'_> {
 
     /// Ends the survey, and reports which nodes responded in full.
     pub(crate) fn end(self) -> Coverage {
-        let (partitions, nodes) = (self.surveyor.map.partitions.count(), self.surveyor.nodes.len());
+        let partitions = self.surveyor.map.partitions.count();
+        let nodes = self.surveyor.nodes.len();
         let mut coverage = Coverage { partitions, nodes, ..Coverage::default() };
         let mut silent = BTreeSet::new();
         for (node, response) in self.surveyor.nodes.iter().zip(self.stream.end()) {

@@ -67,7 +67,9 @@ impl Survey {
     ) -> Self {
         let unchanged = || ReplicationReport::unchanged(map.quorum, map.partitions.count());
         let replication = snapshot.replication.clone().unwrap_or_else(unchanged);
-        let (findings, topology, isolated) = (snapshot.diagnose(), snapshot.topology(), snapshot.isolated());
+        let findings = snapshot.diagnose();
+        let topology = snapshot.topology();
+        let isolated = snapshot.isolated();
         Self { map, nodes, statuses, snapshot, findings, topology, isolated, replication }
     }
 

@@ -127,8 +127,10 @@ impl BucketEntry {
                 "the bucket is linearizable, which cannot be undone; add `linearizable = true`".to_owned(),
             ));
         } else {
-            (bucket.r, bucket.w, bucket.strict, bucket.durability) =
-                (self.r, self.w, self.strict, self.durability);
+            bucket.r = self.r;
+            bucket.w = self.w;
+            bucket.strict = self.strict;
+            bucket.durability = self.durability;
             bucket.conflict_policy = self.conflicts.unwrap_or_else(|| default_policy(name));
         }
         bucket.local_conditions = self.local_conditions.unwrap_or(false);
@@ -149,7 +151,8 @@ impl BucketEntry {
         bucket.quota.bytes = bytes("quota_bytes", self.quota_bytes.as_ref())?;
         bucket.collection_limits.bytes = bytes("collection_bytes_max", self.collection_bytes_max.as_ref())?;
         bucket.collection_limits.entries = self.collection_entries_max;
-        (bucket.siblings_max, bucket.quota.keys) = (self.siblings_max, self.quota_keys);
+        bucket.siblings_max = self.siblings_max;
+        bucket.quota.keys = self.quota_keys;
         let ranges = [
             ("r", self.r.map(u64::from), replicas.into()),
             ("w", self.w.map(u64::from), replicas.into()),
@@ -187,7 +190,8 @@ pub(crate) fn patch(before: &BucketConfig, after: &BucketConfig) -> BucketConfig
 /// The keys that differ, as in `ttl 1h -> 2h`. For a new bucket, its keys.
 pub(crate) fn describe(before: Option<&BucketConfig>, after: &BucketConfig) -> String {
     let keys = |bucket: &BucketConfig| toml::Table::try_from(BucketEntry::of(bucket)).unwrap_or_default();
-    let (old, new) = (before.map(keys).unwrap_or_default(), keys(after));
+    let old = before.map(keys).unwrap_or_default();
+    let new = keys(after);
     let shown = |value: Option<&toml::Value>| {
         value.map_or("default".to_owned(), |value| {
             value.as_str().map_or_else(|| value.to_string(), str::to_owned)

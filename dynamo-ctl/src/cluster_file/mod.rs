@@ -147,7 +147,8 @@ impl ClusterFile {
     }
 
     fn check_nodes(&self) -> Result<(), Problem> {
-        let (replicas, nodes) = (self.quorum.n(), self.nodes.len() as u64);
+        let replicas = self.quorum.n();
+        let nodes = self.nodes.len() as u64;
         if self.replicas_per_zone.is_some() {
             check_sites(replicas, self.nodes.values().map(NodeEntry::zone))
                 .map_err(|error| self.error(&["replicas_per_zone"], error))?;
@@ -164,7 +165,8 @@ impl ClusterFile {
         for name in self.gateway.iter().flat_map(|gateway| &gateway.names) {
             parse_san(name).map_err(|error| self.error(&["gateway", "names"], error))?;
         }
-        let (mut addresses, mut ports) = (BTreeSet::new(), BTreeSet::new());
+        let mut addresses = BTreeSet::new();
+        let mut ports = BTreeSet::new();
         for (name, node) in &self.nodes {
             let error = |key: &str, error: &str| Err(self.error(&["node", name.as_str(), key], error));
             let is_wildcard =
@@ -229,14 +231,16 @@ impl ClusterFile {
 impl Source {
     fn error(&self, key: &[&str], error: impl std::fmt::Display) -> Problem {
         let document = DeTable::parse(&self.text).ok();
-        let (mut table, mut offset) = (document.as_ref().map(toml::Spanned::get_ref), 0);
+        let mut table = document.as_ref().map(toml::Spanned::get_ref);
+        let mut offset = 0;
         for part in key {
             let Some((found, value)) =
                 table.and_then(|table| table.iter().find(|(name, _)| name.get_ref() == part))
             else {
                 break;
             };
-            (table, offset) = (value.get_ref().as_table(), found.span().start);
+            table = value.get_ref().as_table();
+            offset = found.span().start;
         }
         self.error_at(offset, &format!("{}: {error}", key.join(".")))
     }
@@ -305,7 +309,8 @@ mod tests {
         #[test]
         fn exported_limits_are_exact(ms in 1..10_u64.pow(11), bytes in 1..10_u64.pow(13)) {
             let mut bucket = shared::wire::settings::BucketConfig::new("carts".parse().unwrap());
-            (bucket.time_to_live_ms, bucket.quota.bytes) = (Some(ms), Some(bytes));
+            bucket.time_to_live_ms = Some(ms);
+            bucket.quota.bytes = Some(bytes);
             prop_assert_eq!(BucketEntry::of(&bucket).config(&bucket.name, 3, None), Ok(bucket));
         }
     }

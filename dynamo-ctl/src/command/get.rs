@@ -286,7 +286,8 @@ struct SiblingRow {
 impl GetOutput {
     fn new(bucket: &Name, key: &Key, got: &Got, name_of: &dyn Fn(&ClockEntry) -> Option<String>) -> Self {
         let shown = |(number, sibling): (usize, &Sibling)| {
-            let (data_type, collection) = (DataType::of_sibling(sibling), Collection::of(sibling));
+            let data_type = DataType::of_sibling(sibling);
+            let collection = Collection::of(sibling);
             let is_collection = data_type.is_some_and(DataType::is_collection);
             let value = if is_collection { None } else { sibling.value.as_ref() };
             let bytes = value.map(shared::key::Value::as_bytes);

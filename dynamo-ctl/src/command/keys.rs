@@ -127,8 +127,10 @@ impl Subcommand for Keys {
         app.output.shape.check(&KeyRow::headings(true), &fields, app.output.format())?;
         let client = app.client().await?;
         let mut options = ScanOptions::default();
-        (options.prefix, options.after) = (prefix, after);
-        (options.r, options.timeout) = (self.r, Some(app.timeout()));
+        options.prefix = prefix;
+        options.after = after;
+        options.r = self.r;
+        options.timeout = Some(app.timeout());
         let lag = SiteLag::check(app, &client).await;
         let stream = client.scan(&self.place.bucket, &options).await?;
         let lines = KeyLines::new(self.place.key_encoding, self.null);
@@ -154,7 +156,9 @@ impl Subcommand for Keys {
 impl Lister<'_> {
     /// Prints keys as they arrive, and how to continue if --limit was reached.
     async fn print_streaming(&mut self, output: &mut Output) -> Result<(), Stop> {
-        let (limit, mut listed, mut last) = (self.args.limit.unwrap_or(u64::MAX), 0, None);
+        let limit = self.args.limit.unwrap_or(u64::MAX);
+        let mut listed = 0;
+        let mut last = None;
         while listed < limit
             && let Some(next) = self.next(output).await?
         {
@@ -183,7 +187,8 @@ impl Lister<'_> {
 
     /// Collects the keys, then prints them. --limit applies after sorting.
     async fn collect(&mut self, output: &mut Output) -> Result<(), Stop> {
-        let (limit, is_sorted) = (self.args.limit.unwrap_or(u64::MAX), output.shape.sort_by.is_some());
+        let limit = self.args.limit.unwrap_or(u64::MAX);
+        let is_sorted = output.shape.sort_by.is_some();
         let mut items = Vec::new();
         while ((items.len() as u64) < limit || is_sorted)
             && let Some(key) = self.next(output).await?

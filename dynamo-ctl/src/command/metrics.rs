@@ -81,7 +81,8 @@ async fn collect_metrics(app: &mut App) -> Result<String, Stop> {
         active.flat_map(|finding| finding.with_parts().enumerate())
     {
         let is_symptom = *is_symptom || index > 0;
-        let (node, severity) = (node.as_deref().unwrap_or_default(), serde_json::json!(severity));
+        let node = node.as_deref().unwrap_or_default();
+        let severity = serde_json::json!(severity);
         *series.entry(format!(r#"cluster="{cluster}",code="{code}",node="{node}",severity={severity},symptom="{is_symptom}""#)).or_default() += 1;
     }
     let series: Vec<String> =

@@ -87,7 +87,9 @@ impl Subcommand for Put {
         let empty = EmptyInput::of(&self.value, self.literal, &value);
         let read =
             GetOptions { r: None, strict: self.write.strictness.wanted(), timeout: Some(app.timeout()) };
-        let (bucket, update, condition) = (&self.place.bucket, self.update, &self.condition);
+        let bucket = &self.place.bucket;
+        let update = self.update;
+        let condition = &self.condition;
         let replacement = Replacement { bucket, key: &key, given, update, condition, empty };
         let context = replacement.context(&client, &read, &mut app.output).await?;
         let context_file = self.context_out.as_deref().map(ContextFile::open).transpose()?;

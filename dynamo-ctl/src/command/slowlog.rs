@@ -74,7 +74,8 @@ impl Subcommand for SlowLog {
                 .into());
         }
         app.check_may_monitor()?;
-        let (members, mut cursors) = (Members::find(app).await?, Cursors::new());
+        let members = Members::find(app).await?;
+        let mut cursors = Cursors::new();
         let pages = self.read(&members, &mut cursors).await?.any()?;
         let mut rows = self.rows(&pages);
         let left_out = if self.limit == 0 { 0 } else { rows.len().saturating_sub(self.limit) };
@@ -102,7 +103,8 @@ impl SlowLog {
     async fn read(&self, members: &Members, cursors: &mut Cursors) -> Result<Reports<SlowLogPage>, Problem> {
         let query = |node: &Name| {
             let mut query = SlowLogQuery::default();
-            (query.after, query.from_ms) = (cursors.get(node).copied().unwrap_or(0), self.since.unwrap_or(0));
+            query.after = cursors.get(node).copied().unwrap_or(0);
+            query.from_ms = self.since.unwrap_or(0);
             Query::SlowLog(query)
         };
         let pages = Reports::<SlowLogPage>::ask(members, self.node.as_ref(), query).await?;
@@ -126,7 +128,8 @@ impl SlowLog {
         mut cursors: Cursors,
         mut rows: Vec<SlowRow>,
     ) -> Result<Exit, Stop> {
-        let (mut layout, mut silent) = (Layout::default(), Vec::new());
+        let mut layout = Layout::default();
+        let mut silent = Vec::new();
         loop {
             output.stream(rows, &mut layout)?;
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -136,7 +139,8 @@ impl SlowLog {
             for (node, problem) in pages.failures.iter().filter(|(node, _)| !silent.contains(node)) {
                 output.note(&format!("cannot read the slow log of {node}: {}", problem.why()));
             }
-            (rows, silent) = (self.rows(&pages), pages.silent());
+            rows = self.rows(&pages);
+            silent = pages.silent();
         }
     }
 }

@@ -58,7 +58,8 @@ async fn cluster(observer: &Observer) -> Option<Names> {
     let replication = async { responses(observer, &Query::Replication).next().await?.ok() };
     let (view, map, report) =
         tokio::join!(first(observer, &Query::Cluster), first(observer, &Query::Map), replication);
-    let (view, map): (ClusterView, ClusterMap) = (view?, map?);
+    let view: ClusterView = view?;
+    let map: ClusterMap = map?;
     let report = report.unwrap_or_else(|| ReplicationReport::unchanged(view.quorum, view.partitions));
     Some(names(&view, &map, &report))
 }

@@ -123,7 +123,8 @@ impl WriteReport {
 
     /// Warns from half the sibling limit, which leaves time to act before writes are rejected.
     fn warn_near_sibling_limit(&self, output: &mut Output) {
-        let (siblings, max) = (self.siblings, self.siblings_max);
+        let siblings = self.siblings;
+        let max = self.siblings_max;
         if siblings.saturating_mul(2) >= max {
             output.note(&format!(
                 "{siblings} of at most {max} siblings: at the limit, writes that add a sibling are rejected"
@@ -134,7 +135,8 @@ impl WriteReport {
     /// Without a format, only the version of a conditional put goes to standard output.
     pub(crate) fn report(self, output: &mut Output, had_context: bool) -> std::io::Result<()> {
         if self.siblings > 1 {
-            let (name, siblings) = (&self.name, self.siblings);
+            let name = &self.name;
+            let siblings = self.siblings;
             output.note(&if had_context {
                 format!("`{name}` now has {siblings} siblings because of a concurrent write; {RESOLVE}")
             } else {
@@ -191,7 +193,9 @@ mod tests {
     }
 
     fn written(context: Option<Context>, siblings: u32, siblings_max: u32) -> Written {
-        let (replicas, fallbacks, durability) = (2, 0, Durability::Synced);
+        let replicas = 2;
+        let fallbacks = 0;
+        let durability = Durability::Synced;
         Written { context, siblings, siblings_max, replicas, fallbacks, durability }
     }
 

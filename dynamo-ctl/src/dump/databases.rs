@@ -46,7 +46,8 @@ impl RedisPort {
         {
             return Err(node_error(address, error));
         }
-        let (mut lists, mut offsets) = (BTreeMap::new(), Vec::new());
+        let mut lists = BTreeMap::new();
+        let mut offsets = Vec::new();
         for (address, report) in &reports {
             let Ok(report) = report else { continue };
             lists.extend(report.services.get(DATABASES_SERVICE).map(|list| (list, address)));

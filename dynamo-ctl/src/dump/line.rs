@@ -207,7 +207,8 @@ pub fn plain(
         expiry.map_err(|_| format!("expires_ms is `{text}`: expected a Unix timestamp in milliseconds"))
     };
     let bucket = bucket.map(|name| name.trim().parse().map_err(|error: NotAName| error.to_string()));
-    let (bucket, expires_ms) = (bucket.transpose()?, expires_ms.map(expiry).transpose()?);
+    let bucket = bucket.transpose()?;
+    let expires_ms = expires_ms.map(expiry).transpose()?;
     expires_ms.map_or(Ok(()), check_is_millis)?;
     let key = Key::new(key.to_owned()).map_err(|error| error.to_string())?;
     let sibling = ImportSibling {

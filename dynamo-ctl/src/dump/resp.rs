@@ -15,7 +15,8 @@ pub fn header(header: &Header) -> Vec<u8> {
 /// The commands for one key; `None` if it has no value. They form a transaction, so that a truncated export
 /// leaves no key without its deadline.
 pub fn record(database: Option<usize>, key: &Key, contents: &Contents) -> Result<Option<Vec<u8>>, String> {
-    let (mut commands, key) = (redis::pipe(), key.as_bytes());
+    let mut commands = redis::pipe();
+    let key = key.as_bytes();
     // Repeated for each key, since pages of different buckets are interleaved.
     if let Some(database) = database {
         commands.cmd("SELECT").arg(database);

@@ -96,7 +96,8 @@ fn statuses(page: &str, tasks: Tasks) -> Vec<(Exit, &'static str)> {
             None => false,
         }
     }
-    let (path, entries) = (page.trim_start_matches(PROGRAM), tasks.iter().flat_map(|(_, entries)| *entries));
+    let path = page.trim_start_matches(PROGRAM);
+    let entries = tasks.iter().flat_map(|(_, entries)| *entries);
     let is_declared = |status| entries.clone().any(|entry| declares(entry, path, status));
     exit::TABLE.iter().copied().filter(|(status, _)| is_declared(*status)).collect()
 }

@@ -246,7 +246,9 @@ fn ambiguous(nodes: &[&NodeView], input: &NodeRef, candidates: Candidates) -> Pr
 
 fn describe(nodes: &[&NodeView]) -> String {
     let descriptions = nodes.iter().map(|node| {
-        let (name, id, address) = (&node.name, node.node, node.address);
+        let name = &node.name;
+        let id = node.node;
+        let address = node.address;
         match node.status {
             Status::Waiting => format!("{name} (id {id}) is a pending node at {address}"),
             Status::Left => format!("{name} (id {id}) is a former member"),

@@ -67,7 +67,8 @@ impl Members {
         self.order = order(self.order.clone(), &self.observer.current_addresses(), &self.view);
         let (view, answered) = self.observer.newest_cluster(&self.order).await?;
         self.order = order(answered.clone(), &self.order, &view);
-        (self.view, self.responders) = (view, answered);
+        self.view = view;
+        self.responders = answered;
         Ok(())
     }
 

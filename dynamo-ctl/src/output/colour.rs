@@ -35,7 +35,9 @@ mod tests {
     #[test]
     fn colour_follows_flag_environment_and_terminal_in_this_order() {
         let set = |set: &'static str| move |name: &str| (name == set).then(|| "1".to_owned());
-        let (unset, no_color, force) = (set(""), set("NO_COLOR"), set("CLICOLOR_FORCE"));
+        let unset = set("");
+        let no_color = set("NO_COLOR");
+        let force = set("CLICOLOR_FORCE");
         assert!(is_coloured(Colour::Always, false, no_color));
         assert!(!is_coloured(Colour::Never, true, force));
         assert!(!is_coloured(Colour::Auto, true, no_color));

@@ -29,7 +29,8 @@ impl Write for Page {
 
 /// An `Output` with its captured standard output and standard error.
 pub(crate) fn captured(format: Option<Format>, is_terminal: bool) -> (Output, Page, Page) {
-    let (out, err) = (Page::default(), Page::default());
+    let out = Page::default();
+    let err = Page::default();
     let output = Output {
         format,
         is_terminal,
@@ -158,7 +159,8 @@ impl Item for Counted {
 #[test]
 fn rows_are_serialized_lazily() {
     for format in [Format::Json, Format::Jsonl, Format::Csv] {
-        let (serialized, seen) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(Vec::new())));
+        let serialized = Arc::new(AtomicUsize::new(0));
+        let seen = Arc::new(Mutex::new(Vec::new()));
         let (mut output, ..) = captured(Some(format), false);
         output.out =
             Box::new(RecordingWriter { serialized: Arc::clone(&serialized), seen: Arc::clone(&seen) });

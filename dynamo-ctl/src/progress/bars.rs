@@ -25,7 +25,8 @@ impl Bars {
 
     /// Draws a report.
     pub(super) fn show<P: Progress>(&mut self, report: &P) {
-        let (whole, parts) = (report.whole(), report.parts());
+        let whole = report.whole();
+        let parts = report.parts();
         let names = parts.iter().map(|part| &part.name).chain([&whole.name]);
         let width = names.map(|name| name.chars().count()).max().unwrap_or(0);
         draw(self.whole.get_or_insert_with(|| self.screen.add(bar())), &whole, width);

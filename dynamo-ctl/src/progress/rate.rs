@@ -25,15 +25,18 @@ impl Rate {
 
     /// The rate, or `None` until the samples span some time.
     pub fn per_second(&self) -> Option<u64> {
-        let ((first_ms, first), (last_ms, last)) = (self.samples.front()?, self.samples.back()?);
+        let (first_ms, first) = self.samples.front()?;
+        let (last_ms, last) = self.samples.back()?;
         let elapsed_ms = last_ms.checked_sub(*first_ms).filter(|passed| *passed > 0)?;
         Some(saturating_u64(u128::from(last - first) * 1000 / u128::from(elapsed_ms)))
     }
 
     /// The estimated time until the counter reaches `end`, or `None` if it is not growing.
     pub fn left_ms(&self, end: u64) -> Option<u64> {
-        let ((first_ms, first), (last_ms, last)) = (self.samples.front()?, self.samples.back()?);
-        let (grown, left) = (last - first, end.saturating_sub(*last));
+        let (first_ms, first) = self.samples.front()?;
+        let (last_ms, last) = self.samples.back()?;
+        let grown = last - first;
+        let left = end.saturating_sub(*last);
         if left == 0 {
             return Some(0);
         }

@@ -279,7 +279,8 @@ mod tests {
 
     #[test]
     fn a_smaller_replication_factor_counts_the_owners_that_stay() {
-        let (mut ring, mut view) = (ring(), view());
+        let mut ring = ring();
+        let mut view = view();
         view.history.clear();
         ring.partitions.truncate(1);
         ring.partitions[0].owners = [1, 2, 3].map(NodeId).into();
@@ -355,7 +356,9 @@ mod tests {
     #[test]
     fn cancellation_counts_partitions_moving_back() {
         let mut operation = operation();
-        (operation.state, operation.joint, operation.settled) = (OperationState::Cancelling, 0, 1);
+        operation.state = OperationState::Cancelling;
+        operation.joint = 0;
+        operation.settled = 1;
         let mut back = ring();
         back.partitions[0].next = Some([1, 2, 3].map(NodeId).into());
         back.partitions[1].next = None;

@@ -73,11 +73,13 @@ fn of<T>(own: Option<T>, otherwise: T, from: Source) -> (T, Source) {
 impl BucketForm {
     /// Resolves the bucket's effective settings. `id` is `None` if the bucket does not exist yet.
     pub fn new(id: Option<BucketId>, bucket: &BucketConfig, map: &ClusterMap) -> Self {
-        let (n, mut bucket) = (map.quorum.n(), bucket.clone());
+        let n = map.quorum.n();
+        let mut bucket = bucket.clone();
         if bucket.linearizable {
             // Consensus always uses a synced majority.
             [bucket.r, bucket.w] = [Some(n / 2 + 1); 2];
-            (bucket.strict, bucket.durability) = (Some(true), Some(Durability::Synced));
+            bucket.strict = Some(true);
+            bucket.durability = Some(Durability::Synced);
         }
         let (r, r_from) = of(bucket.r, map.quorum.r(), Source::Cluster);
         let (w, w_from) = of(bucket.w, map.quorum.w(), Source::Cluster);
@@ -290,7 +292,9 @@ mod tests {
 
     fn carts() -> BucketConfig {
         let mut carts = BucketConfig::new("carts".parse().unwrap());
-        (carts.r, carts.w, carts.strict) = (Some(1), Some(1), Some(true));
+        carts.r = Some(1);
+        carts.w = Some(1);
+        carts.strict = Some(true);
         carts.time_to_live_ms = Some(3_600_000);
         carts
     }

@@ -65,8 +65,8 @@ impl ChangeForm {
 
     /// The changes, in the order of their numbers when they are staged together.
     pub fn all(query: &PlanQuery) -> Vec<Self> {
-        let (members, lists) =
-            (query.changes.iter().map(Self::from), query.reassignments.iter().map(Self::from));
+        let members = query.changes.iter().map(Self::from);
+        let lists = query.reassignments.iter().map(Self::from);
         members.chain(query.replicas.map(Self::replicas)).chain(lists).collect()
     }
 

@@ -309,7 +309,8 @@ impl Item for RepairForm {
             cell(format!("with {compared} of {peers}")).dash_if(row.rounds.is_empty())
         }),
         Column::new("TOMBSTONES", |row: &Self| {
-            let (rows, since) = (count(row.reaping.waiting, "key"), format_duration(row.reaping.waiting_ms));
+            let rows = count(row.reaping.waiting, "key");
+            let since = format_duration(row.reaping.waiting_ms);
             let waiting = cell(format!("{rows}, oldest {since}")).warning_if(!row.reaping.held_up.is_empty());
             waiting.dash_if(row.reaping.waiting == 0)
         })
@@ -344,7 +345,8 @@ mod tests {
 
     #[test]
     fn purge_blockers_are_deduplicated_with_the_longest_wait() {
-        let (map, mut long) = (sample::map(), sample::repair().reaping);
+        let map = sample::map();
+        let mut long = sample::repair().reaping;
         long.waiting_ms *= 2;
         let forms = [sample::repair().reaping, long].map(|reaping| PurgeStatusForm::new(&reaping, &map));
         assert_eq!(
@@ -356,7 +358,8 @@ mod tests {
 
     #[test]
     fn a_node_is_a_line_and_its_tasks_and_rounds_are_more() {
-        let (map, view) = (sample::map(), sample::view());
+        let map = sample::map();
+        let view = sample::view();
         let form = RepairForm::new(&view.nodes[0], &sample::repair(), &map);
         let rows: Vec<Vec<String>> = form.task_rows().collect();
         let rounds: Vec<Vec<String>> = form.round_rows().collect();

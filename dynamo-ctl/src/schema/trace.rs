@@ -154,12 +154,16 @@ impl EventForm {
         };
         match &event.step {
             TraceStep::Asked { stands_in_for } => {
-                (form.step, form.stands_in_for) = ("asked", name(stands_in_for));
+                form.step = "asked";
+                form.stands_in_for = name(stands_in_for);
             }
             TraceStep::Answered { clock, dots, same, counts, note } => {
                 form.step = "answered";
-                (form.clock, form.dots) = (Some(entries(clock)), Some(entries(dots)));
-                (form.same, form.counts, form.note) = (Some(*same), Some(*counts), note.clone());
+                form.clock = Some(entries(clock));
+                form.dots = Some(entries(dots));
+                form.same = Some(*same);
+                form.counts = Some(*counts);
+                form.note.clone_from(note);
             }
             TraceStep::Minted { dot, clock } => {
                 form.step = "minted";
@@ -167,11 +171,19 @@ impl EventForm {
                 form.clock = Some(entries(clock));
             }
             TraceStep::Stored { stands_in_for, durability, counts } => {
-                (form.step, form.stands_in_for) = ("stored", name(stands_in_for));
-                (form.durability, form.counts) = (Some(*durability), Some(*counts));
+                form.step = "stored";
+                form.stands_in_for = name(stands_in_for);
+                form.durability = Some(*durability);
+                form.counts = Some(*counts);
             }
-            TraceStep::Failed { reason } => (form.step, form.reason) = ("failed", Some(reason.clone())),
-            TraceStep::Quorum { reached } => (form.step, form.reached) = ("quorum", Some(*reached)),
+            TraceStep::Failed { reason } => {
+                form.step = "failed";
+                form.reason = Some(reason.clone());
+            }
+            TraceStep::Quorum { reached } => {
+                form.step = "quorum";
+                form.reached = Some(*reached);
+            }
             TraceStep::Repaired => form.step = "repaired",
             TraceStep::Hinted => form.step = "hinted",
         }
@@ -222,8 +234,8 @@ impl EventForm {
     }
 
     fn describe_versions(&self) -> String {
-        let (dots, clock) =
-            (self.dots.as_deref().unwrap_or_default(), self.clock.as_deref().unwrap_or_default());
+        let dots = self.dots.as_deref().unwrap_or_default();
+        let clock = self.clock.as_deref().unwrap_or_default();
         if dots.is_empty() && clock.is_empty() {
             return "not found".to_owned();
         }

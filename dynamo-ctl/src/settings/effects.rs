@@ -33,8 +33,8 @@ impl Settings<'_> {
         let Self(cluster, bucket) = self;
         let value = bucket.value_bytes_max.unwrap_or(cluster.value_bytes_max);
         let siblings = bucket.siblings_max.unwrap_or(cluster.siblings_max).into();
-        let (entries, bytes) =
-            (bucket.collection_limits.entries_max(), bucket.collection_limits.bytes_max(u64::MAX));
+        let entries = bucket.collection_limits.entries_max();
+        let bytes = bucket.collection_limits.bytes_max(u64::MAX);
         [
             (value, format!("writes of values over {}", format_bytes(value))),
             (siblings, format!("writes that add a sibling to a key with {}", count(siblings, "sibling"))),

@@ -44,7 +44,8 @@ impl KeyCount {
     async fn scan(&mut self, client: &Client, bucket: &Name, r: Option<u8>, limit: u64) -> Option<()> {
         let mut options = ScanOptions::default();
         options.r = r;
-        let (mut stream, mut has_gaps) = (client.scan(bucket, &options).await.ok()?, false);
+        let mut stream = client.scan(bucket, &options).await.ok()?;
+        let mut has_gaps = false;
         while self.keys < limit {
             match stream.next().await {
                 Some(Ok(_)) => self.keys += 1,

@@ -86,7 +86,10 @@ pub(crate) async fn plan(
     .ok_or_else(unexpected_response)?;
     let lists = assignments(&base, &outcome, &load);
     if !by_requests {
-        load.iter_mut().for_each(|load| (load.requests, load.responses) = (0, 0));
+        load.iter_mut().for_each(|load| {
+            load.requests = 0;
+            load.responses = 0;
+        });
     }
     let change = (!lists.is_empty()).then(|| PlanQuery::reassigning(Reassignment { lists, load }));
     let plan = match change.clone() {
@@ -128,9 +131,11 @@ fn ignore_partial_hedging(load: &mut [PartitionLoad], lists: &[Vec<NodeId>], nod
 /// Balances the zones one after the other, in the order that replica lists have. They share the limit on moves.
 fn balance_each_zone(input: &Input<'_>) -> Option<Outcome> {
     let zones: BTreeSet<&Name> = input.nodes.iter().map(|node| &node.zone).collect();
-    let (mut lists, mut loads, mut uneven) =
-        (vec![Vec::new(); input.start.len()], BTreeMap::new(), Vec::new());
-    let (mut moves_max, pinned) = (input.moves_max, &BTreeMap::new());
+    let mut lists = vec![Vec::new(); input.start.len()];
+    let mut loads = BTreeMap::new();
+    let mut uneven = Vec::new();
+    let mut moves_max = input.moves_max;
+    let pinned = &BTreeMap::new();
     for zone in zones {
         let nodes: Vec<Node> = input.nodes.iter().filter(|node| node.zone == *zone).cloned().collect();
         let local = |list: &Vec<NodeId>| -> Vec<NodeId> {

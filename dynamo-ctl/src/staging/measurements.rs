@@ -35,7 +35,8 @@ impl Measurements {
     ) -> Result<Self, Problem> {
         check_all_serve(members)?;
         let limit = Duration::from_secs(WINDOW_SECONDS_MAX.into());
-        let (poller, mut has_noted) = (Poller::new(Duration::from_secs(1), Some(limit)), false);
+        let poller = Poller::new(Duration::from_secs(1), Some(limit));
+        let mut has_noted = false;
         let recent = loop {
             let recent = Self::fetch(members, WINDOW_SECONDS_MIN).await?;
             let is_idle = recent.reports.values().all(|report| report.traffic.is_empty());
@@ -75,10 +76,12 @@ impl Measurements {
 
     /// Whether the same partitions got the same requests as in the recent window, apart from noise.
     fn agrees_with(&self, recent: &Self) -> bool {
-        let (expected, actual) = (recent.millirequests(self), recent.millirequests(recent));
+        let expected = recent.millirequests(self);
+        let actual = recent.millirequests(recent);
         let common: u64 =
             expected.iter().filter_map(|(partition, count)| Some(count.min(actual.get(partition)?))).sum();
-        let (all_expected, all_actual): (u64, u64) = (expected.values().sum(), actual.values().sum());
+        let all_expected: u64 = expected.values().sum();
+        let all_actual: u64 = actual.values().sum();
         // A count differs from its mean by about its root, or by twice the mean if that is less.
         let noise: u64 = expected.values().map(|count| (count * 1_000).isqrt().min(2 * count)).sum();
         // The part that the windows have in common cannot differ.

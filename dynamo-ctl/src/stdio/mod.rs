@@ -258,7 +258,8 @@ mod tests {
     #[test]
     fn unused_context_file_is_kept_cleared_or_removed() {
         let home = tempfile::tempdir().unwrap();
-        let (old, new) = (home.path().join("old"), home.path().join("new"));
+        let old = home.path().join("old");
+        let new = home.path().join("new");
         fs::write(&old, "AQL-\n").unwrap();
         drop(ContextFile::open(&old).unwrap());
         assert_eq!(fs::read_to_string(&old).unwrap(), "AQL-\n", "nothing was written: it holds still");

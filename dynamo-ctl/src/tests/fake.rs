@@ -201,7 +201,8 @@ fn window() -> Window {
 fn node(authority: &Authority, number: u64) -> Endpoint {
     let subject = Subject::Node { node: NodeId(number), name: sample::name(number) };
     let issued = authority.issue(&subject, window()).unwrap();
-    let (ca, clock) = (authority.certificate_pem(), Clock::system());
+    let ca = authority.certificate_pem();
+    let clock = Clock::system();
     let own = Credentials::from_pem(ca, &issued.certificate_pem, &issued.key_pem, &clock).unwrap();
     Endpoint::bind(([127, 0, 0, 1], 0).into(), &own, Settings::default()).unwrap()
 }
@@ -278,9 +279,13 @@ impl Fake {
     }
 
     fn settings(&self) -> ClusterConfig {
-        let (map, mut config) = (self.map(), ClusterConfig::default());
-        (config.r, config.w, config.durability) = (map.quorum.r(), map.quorum.w(), map.durability);
-        (config.value_bytes_max, config.siblings_max) = (map.value_bytes_max, map.siblings_max);
+        let map = self.map();
+        let mut config = ClusterConfig::default();
+        config.r = map.quorum.r();
+        config.w = map.quorum.w();
+        config.durability = map.durability;
+        config.value_bytes_max = map.value_bytes_max;
+        config.siblings_max = map.siblings_max;
         config
     }
 

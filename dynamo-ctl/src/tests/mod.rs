@@ -70,7 +70,9 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
         fake.steps.extend((0..6).map(|_| -> fake::Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| {
             let operation = &mut fake.view.operations[0];
-            (operation.state, operation.settled, operation.joint) = (OperationState::Done, 2, 0);
+            operation.state = OperationState::Done;
+            operation.settled = 2;
+            operation.joint = 0;
             operation.ended_ms = Some(operation.started_ms + 5000);
             fake.ring.partitions[1].next = None;
         }));
@@ -179,7 +181,8 @@ async fn destructive_commands_require_the_target_name() {
     assert!(asked.err.contains("some partitions will have only 2 live replicas of 3"), "{asked:?}");
     assert!(fixture.with(|fake| fake.commands.is_empty()));
     assert_eq!(fixture.run("node replace node-3 --by node-4 --confirm=node-3").await.code, 0);
-    let (node, by) = (sample::name(3), sample::name(4));
+    let node = sample::name(3);
+    let by = sample::name(4);
     let wanted = Command::stage(vec![Change::Replace { node, by }], None);
     assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(wanted));
 

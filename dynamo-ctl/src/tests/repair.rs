@@ -276,7 +276,8 @@ async fn quarantine_restore_skips_expired_values_and_keeps_ttls() {
 async fn quarantine_restore_adds_siblings_then_drops_the_record() {
     let fixture = FakeCluster::new();
     store(&fixture);
-    let (two, same) = (record(1, "there", &["milk", "eggs"]), record(1, "there", &["milk"]));
+    let two = record(1, "there", &["milk", "eggs"]);
+    let same = record(1, "there", &["milk"]);
     set_quarantined(&fixture, [vec![two], vec![same]]);
     let dry = fixture.run("repair quarantine restore there --node node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");

@@ -19,7 +19,8 @@ fn client_reports_keep_their_fields() {
     redis.write_all(b"SET k v\r\nEVAL error() 0\r\nQUIT\r\n").unwrap();
     redis.read_to_end(&mut Vec::new()).unwrap();
 
-    let (mut registry, commands) = (ShapeRegistry::open(), ["client list", "client errors", "slowlog"]);
+    let mut registry = ShapeRegistry::open();
+    let commands = ["client list", "client errors", "slowlog"];
     for command in commands {
         let output = registry.record(&lab, command, 0, &command.split(' ').collect::<Vec<_>>());
         assert!(output["items"][0].is_object(), "{output}");

@@ -113,7 +113,8 @@ fn node(lab: &Lab, name: &str) -> Node {
     expect(lab, 0, &["cert", "issue", "--dir", "authority", "--role", "node", "--name", name, "--out", name]);
     let address = dynamo_testkit::network::free_address().to_string();
     let dir = lab.path().join(name);
-    let (at, tls) = (dir.display(), dir.join(name).display().to_string());
+    let at = dir.display();
+    let tls = dir.join(name).display().to_string();
     let config = format!(
         "listen = \"{address}\"\ndata_dir = \"{at}/data\"\n\
          [tls]\nca = \"{at}/ca.pem\"\ncert = \"{tls}.pem\"\nkey = \"{tls}.key\"\n"

@@ -43,14 +43,16 @@ fn plus_one(siblings: &[Sibling]) -> Value {
 async fn concurrent_clients_count_exactly() {
     let lab = Lab::new();
     let _cluster = start(&lab);
-    let (key, options) = (Key::new("count").unwrap(), ConditionalOptions::default());
+    let key = Key::new("count").unwrap();
+    let options = ConditionalOptions::default();
     let [default, exact]: [Name; 2] = ["default", "exact"].map(|name| name.parse().unwrap());
     join_all((0..4).map(|_| async {
         let client = connect(&lab).await;
         for _ in 0..10 {
             loop {
                 let got = client.get(&default, &key, &GetOptions::default()).await.unwrap();
-                let (value, seen) = (plus_one(&got.siblings), Version::of(&got));
+                let value = plus_one(&got.siblings);
+                let seen = Version::of(&got);
                 if client.put_if(&default, &key, value, seen.into(), &options).await.unwrap().is_applied() {
                     break;
                 }
@@ -61,8 +63,8 @@ async fn concurrent_clients_count_exactly() {
     .await;
     assert_eq!(ctl(&lab, 0, "get count"), "80");
 
-    let (client, rounds) =
-        (connect(&lab).await, UpdateOptions { rounds_max: 12, ..UpdateOptions::default() });
+    let client = connect(&lab).await;
+    let rounds = UpdateOptions { rounds_max: 12, ..UpdateOptions::default() };
     let updates = (0..12).map(|_| client.update(&exact, &key, &rounds, |siblings| Some(plus_one(&siblings))));
     for updated in join_all(updates).await {
         updated.unwrap();
@@ -74,9 +76,10 @@ async fn concurrent_clients_count_exactly() {
 async fn a_client_survives_a_dead_first_owner_and_writes_nothing_without_a_majority() {
     let lab = Lab::new();
     let mut cluster = start(&lab);
-    let (client, bucket) = (connect(&lab).await, "default".parse().unwrap());
-    let (key, options) =
-        (Key::new("lock").unwrap(), ConditionalOptions::default().with_timeout(Duration::from_secs(40)));
+    let client = connect(&lab).await;
+    let bucket = "default".parse().unwrap();
+    let key = Key::new("lock").unwrap();
+    let options = ConditionalOptions::default().with_timeout(Duration::from_secs(40));
     let create = || client.put_if_absent(&bucket, &key, Value::from("1"), &options);
     let Conditional::Applied(first) = create().await.unwrap() else { panic!("the key is new") };
     assert_eq!(create().await.unwrap(), Conditional::NotMet(first));

@@ -206,7 +206,8 @@ fn interrupted_import_and_export_resume() {
     let wrong = expect(&lab, 5, &["import", "lines", "--resume", "import.far", "--update"]);
     assert!(wrong.stderr.contains("different policy"), "{}", wrong.stderr);
     let rest = import(&lab, 0, &line[1..], "");
-    let (before, now) = (rest["done_before"].as_u64().unwrap(), rest["written"].as_u64().unwrap());
+    let before = rest["done_before"].as_u64().unwrap();
+    let now = rest["written"].as_u64().unwrap();
     assert!(before >= 5 && now > 0 && before + now == 400, "{rest:#}");
     assert!(expect(&lab, 0, &line).stderr.contains("this import is already complete"));
 

@@ -69,7 +69,8 @@ fn cert_inspect_accepts_the_same_files_as_a_node() {
     expect(&lab, 0, &["cert", "init", "--dir", "ca", "--no-passphrase"]);
     expect(&lab, 0, &["cert", "issue", "--dir", "ca", "--role", "node", "--name", "n1", "--out", "n1"]);
     let read = |name: &str| fs::read_to_string(lab.path().join(name)).unwrap();
-    let (certificate, key) = (read("n1/n1.pem"), read("n1/n1.key"));
+    let certificate = read("n1/n1.pem");
+    let key = read("n1/n1.key");
     let file = lab.path().join("file");
     for saved in windows_encodings(&[key.trim_end(), &certificate].concat()) {
         fs::write(&file, saved).unwrap();

@@ -51,7 +51,8 @@ fn each_finding_has_an_alert() {
 fn prometheus_fills_the_dashboard_and_sees_a_node_die() {
     let lab = Lab::new();
     lab.require("type prometheus promtool curl");
-    let (mut cluster, host) = (lab.dev(&["--partitions", "16"]), format!("{}.1", own_network()));
+    let mut cluster = lab.dev(&["--partitions", "16"]);
+    let host = format!("{}.1", own_network());
     let config = cluster.node(1).join("node.toml");
     fs::write(
         &config,

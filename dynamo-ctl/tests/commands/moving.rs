@@ -15,8 +15,10 @@ const LONG_TIMEOUT: &str = "50s";
 /// Switches to a profile with a single address.
 fn use_single_address(lab: &Lab, cluster: &Cluster, address: SocketAddr) {
     let certificates = cluster.directory().join("certificates");
-    let (admin, ca) = (certificates.join("admin.pem"), certificates.join("ca.pem"));
-    let (admin, ca) = (admin.to_str().unwrap(), ca.to_str().unwrap());
+    let admin = certificates.join("admin.pem");
+    let ca = certificates.join("ca.pem");
+    let admin = admin.to_str().unwrap();
+    let ca = ca.to_str().unwrap();
     let address = address.to_string();
     lab.ctl(&["profile", "add", "moved", "--address", &address, "--cert", admin, "--ca", ca, "--current"])
         .expect_code(0);
@@ -74,7 +76,8 @@ fn member_can_change_address_and_clones_are_detected() {
     await_healthy_at(&lab, cluster.addresses());
 
     cluster.terminate(3);
-    let (original, copy) = (cluster.node(3), lab.path().join("copy"));
+    let original = cluster.node(3);
+    let copy = lab.path().join("copy");
     let copied = lab.shell(&format!("cp -a '{}' '{}'", original.display(), copy.display()));
     copied.expect_code(0);
     cluster.restart(3);
@@ -125,9 +128,11 @@ fn check_slow_dns_does_not_block(lab: &Lab, cluster: &Cluster) {
     let compiled = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links the tools compiles a page of C");
     let certificates = cluster.directory().join("certificates");
-    let (admin, ca) = (certificates.join("admin.pem"), certificates.join("ca.pem"));
-    let (admin, ca, member) =
-        (admin.to_str().unwrap(), ca.to_str().unwrap(), cluster.addresses()[0].to_string());
+    let admin = certificates.join("admin.pem");
+    let ca = certificates.join("ca.pem");
+    let admin = admin.to_str().unwrap();
+    let ca = ca.to_str().unwrap();
+    let member = cluster.addresses()[0].to_string();
     let add = ["profile", "add", "silent", "--cert", admin, "--ca", ca];
     lab.ctl(&[&add[..], &["--address", "a.silent.test:7400", "--address", &member]].concat()).expect_code(0);
     for command in [
@@ -169,7 +174,8 @@ fn reinstalled_node_rejoins_with_the_command_from_doctor() {
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "cart", "milk"]).expect_code(0);
     cluster.kill9(3);
-    let (folder, certificates) = (cluster.node(3), cluster.directory().join("certificates"));
+    let folder = cluster.node(3);
+    let certificates = cluster.directory().join("certificates");
     fs::remove_dir_all(folder.join("data")).unwrap();
     let config = fs::read_to_string(folder.join("node.toml")).unwrap();
     fs::write(folder.join("node.toml"), format!("seeds = [\"{}\"]\n{config}", cluster.addresses()[0]))
@@ -177,7 +183,8 @@ fn reinstalled_node_rejoins_with_the_command_from_doctor() {
     let reissue = |extra: &[&str]| {
         let out = lab.path().join("reissued");
         let _ = fs::remove_dir_all(&out);
-        let (dir, out) = (certificates.to_str().unwrap(), out.to_str().unwrap());
+        let dir = certificates.to_str().unwrap();
+        let out = out.to_str().unwrap();
         let issue = ["cert", "issue", "--dir", dir, "--role", "node", "--name", "node-3", "--out", out];
         lab.ctl(&[&issue[..], extra].concat()).expect_code(0);
         let config = fs::read_to_string(folder.join("node.toml")).unwrap();

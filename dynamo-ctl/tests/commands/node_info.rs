@@ -90,7 +90,8 @@ fn a_backup_is_remembered_and_resources_are_reported_without_descriptors() {
     await_detail(&lab, ".last_backup_ms == null and .descriptors_open < .descriptors_limit");
     let version = || ctl(&lab, 0, "node show node-1 --jq .state_version").stdout;
     let before = version();
-    let (address, directory) = (cluster.addresses()[0], cluster.directory().display());
+    let address = cluster.addresses()[0];
+    let directory = cluster.directory().display();
     ctl(&lab, 0, &format!("profile add app --address {address} --cert {directory}/certificates/client.pem"));
     ctl(&lab, 0, "--profile app backup create backups");
     ctl(&lab, 0, "backup create some --bucket default");

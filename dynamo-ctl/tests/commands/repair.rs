@@ -114,7 +114,8 @@ fn stale_records_are_quarantined_then_restored_or_dropped() {
     for key in ["wanted", "unwanted", "kept"] {
         expect(&lab, 0, &["put", key, key, "--w", "3"]);
     }
-    let (data, copied) = (cluster.node(1).join("data"), lab.path().join("copy"));
+    let data = cluster.node(1).join("data");
+    let copied = lab.path().join("copy");
     cluster.kill9(1);
     copy(&data, &copied);
     cluster.restart(1);

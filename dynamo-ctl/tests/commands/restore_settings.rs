@@ -58,7 +58,8 @@ fn follow_advice(lab: &Lab, messages: &str) {
 
 #[test]
 fn data_that_its_settings_would_now_refuse_is_restored() {
-    let (old, new) = (Lab::new(), Lab::new());
+    let old = Lab::new();
+    let new = Lab::new();
     let _clusters = (old.dev(ONE_NODE), new.dev(ONE_NODE));
     fs::write(old.path().join("large"), "x".repeat(1_100_000)).unwrap();
     run(&old, &["bucket set default --siblings-max 70"]);
@@ -109,7 +110,8 @@ fn data_that_its_settings_would_now_refuse_is_restored() {
 
 #[test]
 fn failed_keys_stop_neither_their_bucket_nor_the_others() {
-    let (old, new) = (Lab::new(), Lab::new());
+    let old = Lab::new();
+    let new = Lab::new();
     let _clusters = (old.dev(ONE_NODE), new.dev(ONE_NODE));
     for bucket in ["default", "other"] {
         ctl(&old, 0, &format!("bucket set {bucket} --value-max 2"));
@@ -128,7 +130,8 @@ fn failed_keys_stop_neither_their_bucket_nor_the_others() {
 
 #[test]
 fn a_restore_that_would_weaken_conflict_handling_writes_nothing() {
-    let (old, new) = (Lab::new(), Lab::new());
+    let old = Lab::new();
+    let new = Lab::new();
     let _clusters = (old.dev(ONE_NODE), new.dev(ONE_NODE));
     run(&old, &["bucket set locks --linearizable", "bucket set ids --linearizable", "bucket set other"]);
     run(&old, &["put k a", "put k b", "put -b locks k v", "put -b ids k v", "put -b other k v"]);

@@ -86,7 +86,8 @@ fn valid_in(hours: u64) -> Window {
 
 #[test]
 fn systemd_restarts_a_node_after_transient_boot_failures() {
-    let (unit, machine) = (Unit::PACKAGED, Machine::new());
+    let unit = Unit::PACKAGED;
+    let machine = Machine::new();
     // The clock is an hour behind, so that the certificate is not valid yet.
     let code = machine.code(&machine.config("127.0.0.1:0", valid_in(1)));
     assert!(code == 2 && unit.restarts_after(code), "{code}");
@@ -114,7 +115,8 @@ fn the_unit_does_not_require_its_data_disk() {
 fn node_notifies_systemd_and_logs_json() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
-    let (path, config) = (lab.path().join("notify"), cluster.node(1).join("node.toml"));
+    let path = lab.path().join("notify");
+    let config = cluster.node(1).join("node.toml");
     let systemd = UnixDatagram::bind(&path).unwrap();
     // Read continuously, because a full socket would block the node.
     let (sender, messages) = std::sync::mpsc::channel();

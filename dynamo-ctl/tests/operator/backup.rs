@@ -30,7 +30,8 @@ fn start_backup(lab: &Lab, options: &str) -> Child {
 
 #[test]
 fn lost_cluster_is_restored_onto_new_nodes() {
-    let (old, new) = (Lab::new(), Lab::new());
+    let old = Lab::new();
+    let new = Lab::new();
     let mut cluster = old.dev(&["--partitions", "16"]);
     fill(&old);
     fs::write(old.path().join("photo"), [0, 255, 10, 200]).unwrap();

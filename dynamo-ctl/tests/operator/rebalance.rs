@@ -29,7 +29,8 @@ fn bucket() -> Name {
 
 impl Fixture {
     fn start(options: &[&str]) -> Self {
-        let (lab, runtime) = (Lab::new(), Runtime::new().unwrap());
+        let lab = Lab::new();
+        let runtime = Runtime::new().unwrap();
         let cluster = lab.dev(&[&["--nodes", "5"], options].concat());
         lab.await_health();
         let profiles = Profiles::load(Some(&lab.config_home().join("dynamo/config.toml"))).unwrap();
@@ -54,7 +55,8 @@ impl Fixture {
 
     /// Keys of different partitions, which all have a replica on node-1.
     fn keys_of_first_node(&self, count: usize) -> Vec<String> {
-        let (id, mut keys) = (self.map.bucket_named(&bucket()).unwrap().0, BTreeMap::new());
+        let id = self.map.bucket_named(&bucket()).unwrap().0;
+        let mut keys = BTreeMap::new();
         for key in (0..10_000).map(|number| format!("hot:{number}")) {
             let partition = self.map.partitions.of(Token::of(id, &Key::new(key.clone()).unwrap()));
             let mut owners = self.map.owners(partition).iter();
@@ -69,8 +71,10 @@ impl Fixture {
     fn read_continuously(&self, keys: &[String]) {
         let next = Arc::new(AtomicUsize::new(0));
         for _ in 0..16 {
-            let (client, failures) = (Arc::clone(&self.client), Arc::clone(&self.failures));
-            let (next, keys) = (Arc::clone(&next), keys.to_vec());
+            let client = Arc::clone(&self.client);
+            let failures = Arc::clone(&self.failures);
+            let next = Arc::clone(&next);
+            let keys = keys.to_vec();
             self.runtime.spawn(async move {
                 let mut pace = tokio::time::interval(Duration::from_millis(80));
                 loop {
@@ -164,7 +168,8 @@ fn hot_range_advice_evens_out_requests() {
 fn skew_advice_evens_out_data() {
     // More partitions than the token ranges by which a store counts bytes.
     let fixture = Fixture::start(&["--partitions", "512"]);
-    let (keys, value) = (fixture.keys_of_first_node(36), "x".repeat(150_000));
+    let keys = fixture.keys_of_first_node(36);
+    let value = "x".repeat(150_000);
     for key in &keys {
         fixture.lab.ctl_with_stdin(&["put", key, "-", "--w", "3"], value.as_bytes()).expect_code(0);
     }
@@ -199,7 +204,8 @@ fn a_move_by_hand_is_an_ordinary_plan() {
     let key = fixture.keys_of_first_node(1).remove(0);
     fixture.ctl(0, &format!("put {key} milk"));
     let owners = || fixture.ctl(0, &format!("ring owners {key} -o name"));
-    let (before, place) = (owners(), fixture.json(&format!("ring owners {key}")));
+    let before = owners();
+    let place = fixture.json(&format!("ring owners {key}"));
     let by_number = format!("ring move {}", place["partition"]);
     assert!(fixture.ctl(9, &format!("{by_number} --from node-3 --to node-4")).contains("zones"));
     assert!(fixture.ctl(5, &format!("{by_number} --from node-4 --to node-1")).contains("does not own"));

@@ -159,7 +159,8 @@ impl Reader<'_> {
             probes.iter().zip(self.client.get_any_batch(&probes, &GetOptions::default()).await)
         {
             if got?.siblings.iter().any(proves_key) {
-                let (format, line) = (format.flag(), preview(line.as_bytes(), 80));
+                let format = format.flag();
+                let line = preview(line.as_bytes(), 80);
                 return Ok(Err(format!("it looks like {format}, but its line `{line}` is itself a key")));
             }
         }

@@ -46,7 +46,8 @@ pub(super) async fn probe(
     if target.is_private {
         return Err((ProbeStep::Connection, "the node listens only on its loopback interface".to_owned()));
     }
-    let (address, deadline) = (target.address(), Instant::now() + connect);
+    let address = target.address();
+    let deadline = Instant::now() + connect;
     let found = step(ProbeStep::Name, deadline, lookup_host(&address)).await?;
     let attempts: Vec<_> = found.map(|address| Box::pin(TcpStream::connect(address))).collect();
     if attempts.is_empty() {

@@ -37,7 +37,8 @@ pub(crate) const CUT_OFF: &str = "it responds to this host, but is cut off from 
 /// The state of each member according to the survey, with the `lost` ones marked as down.
 pub(crate) fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
     let members = survey.nodes.iter().zip(&survey.snapshot.nodes).map(|(view, known)| {
-        let (is_lost, presence) = (lost.contains(&view.node), survey.snapshot.presence(view.node));
+        let is_lost = lost.contains(&view.node);
+        let presence = survey.snapshot.presence(view.node);
         let error = known
             .observed
             .as_ref()

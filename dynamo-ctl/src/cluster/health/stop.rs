@@ -127,7 +127,9 @@ fn failures(
     before: &[PartitionHealth],
     after: &[PartitionHealth],
 ) -> Option<(&'static str, usize)> {
-    let (mut reads, mut writes, mut failing) = (false, false, 0);
+    let mut reads = false;
+    let mut writes = false;
+    let mut failing = 0;
     for (before, after) in before.iter().zip(after) {
         let is_owner = after.owners.iter().any(|owner| stopping.contains(owner));
         let loses_reads = after.reads == Service::Refused && is_owner;

@@ -83,7 +83,8 @@ impl Bootstrap {
     pub(super) async fn run(self, app: &mut App) -> Result<(), Stop> {
         let nodes: Vec<NodeId> = self.init.members.iter().map(|member| member.node).collect();
         create(app, self.through, self.init, self.local_quorums).await?;
-        let (members, poller) = (Members::find(app).await?, Poller::new(POLL_INTERVAL, Some(app.timeout())));
+        let members = Members::find(app).await?;
+        let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
         for node in nodes {
             while readiness(&members, node).await.is_err() && poller.again().await {}
         }

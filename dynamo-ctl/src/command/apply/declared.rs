@@ -21,7 +21,8 @@ pub(super) async fn fetch(members: &Members) -> Result<Declarations, Problem> {
 /// Records a file that has been applied. A bucket that it omits stays declared, so that a later --remove deletes it.
 pub(super) async fn record(app: &mut App, file: &ClusterFile) -> Result<(), Stop> {
     let members = Members::find(app).await?;
-    let (before, mut buckets) = (fetch(&members).await?, members.buckets().await?);
+    let before = fetch(&members).await?;
+    let mut buckets = members.buckets().await?;
     buckets.retain(|id, bucket| before.buckets.contains(id) || file.buckets.contains_key(&bucket.name));
     let settings =
         SETTINGS.into_iter().zip(Wanted::of(file, &Declarations::default(), DEFAULT_REPLICAS).are_set());
@@ -97,7 +98,8 @@ impl Wanted {
     /// Describes each setting that is left at another value than its default, with the command that resets it.
     pub(super) fn kept(&self, replicas: u8, settings: &ClusterConfig) -> Vec<String> {
         let mut defaults = ClusterConfig::default();
-        (defaults.r, defaults.w) = (replicas / 2 + 1, replicas / 2 + 1);
+        defaults.r = replicas / 2 + 1;
+        defaults.w = replicas / 2 + 1;
         defaults.durability = Durability::Synced;
         let pairs = values(replicas, settings).into_iter().zip(values(DEFAULT_REPLICAS, &defaults));
         let all = SETTINGS.into_iter().zip(self.are_set()).zip(pairs);

@@ -122,7 +122,8 @@ impl Difference {
         members: &Members,
         removes: bool,
     ) -> Result<Self, Problem> {
-        let (view, mut difference) = (&members.view, Self::default());
+        let view = &members.view;
+        let mut difference = Self::default();
         if view.name != file.name {
             return Err(file.error(
                 &["name"],
@@ -135,7 +136,8 @@ impl Difference {
                 format!("the cluster has {}, and that cannot change", view.partitions),
             ));
         }
-        let (settings, declared) = (members.settings().await?, declared::fetch(members).await?);
+        let settings = members.settings().await?;
+        let declared = declared::fetch(members).await?;
         difference.settings = Wanted::of(file, &declared, view.quorum.n());
         let quorum = difference.compare_settings(&app.output, file, view.quorum, &settings)?;
         difference.compare_members(file, members, removes);
@@ -180,9 +182,10 @@ impl Difference {
         current: Quorum,
         before: &ClusterConfig,
     ) -> Result<Quorum, Problem> {
-        let (quorum, mut after) =
-            (self.settings.quorum(file, current)?, self.settings.applied_to(before.clone()));
-        (after.r, after.w) = (quorum.r(), quorum.w());
+        let quorum = self.settings.quorum(file, current)?;
+        let mut after = self.settings.applied_to(before.clone());
+        after.r = quorum.r();
+        after.w = quorum.w();
         let pairs = values(current.n(), before).into_iter().zip(values(quorum.n(), &after));
         self.add_changes(Action::Change, "cluster", &file.name, SETTINGS.into_iter().zip(pairs));
         for kept in self.settings.kept(quorum.n(), &after) {
@@ -278,7 +281,9 @@ impl Difference {
                 .filter(|member| member.status != Status::Leaving && !lost.contains(&&member.name))
         };
         for (name, entry) in &file.nodes {
-            let (node, zone, weight) = (name.clone(), entry.zone(), entry.weight());
+            let node = name.clone();
+            let zone = entry.zone();
+            let weight = entry.weight();
             let Some(member) = staying().find(|member| member.name == *name) else {
                 self.add(
                     Action::Create,

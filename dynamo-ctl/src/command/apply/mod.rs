@@ -104,8 +104,8 @@ impl Subcommand for Apply {
         } else {
             declared::record(app, &file).await.map_err(incomplete)?;
         }
-        let (changed, needs_install) =
-            (!self.dry_run && has_work(&difference), difference.has(Action::Install));
+        let changed = !self.dry_run && has_work(&difference);
+        let needs_install = difference.has(Action::Install);
         let differs = difference.rows.iter().any(|row| row.action != Action::Unknown);
         let line = match (differs, self.dry_run) {
             _ if difference.rows.is_empty() => format!("cluster {} matches the file", file.name),

@@ -152,7 +152,8 @@ impl AuditList {
             Err(problem) => Some(format!("! cannot read the audit log of {name}: {}", problem.why())),
             Ok(_) if !self.verify => None,
             Ok(log) if log.breaks.is_empty() => {
-                let (lines, hash) = (count(log.lines.len() as u64, "line"), log.chain.hash());
+                let lines = count(log.lines.len() as u64, "line");
+                let hash = log.chain.hash();
                 Some(format!("{name}: hash chain intact ({lines}); last hash {hash}"))
             }
             Ok(log) => Some(format!("! {name}: hash chain broken: {}", log.breaks.join("; "))),
@@ -172,7 +173,8 @@ mod tests {
         let mut chain = Chain::default();
         let mut log = AuditLog::default();
         for (second, event) in events {
-            let (sequence, previous) = (chain.sequence() + 1, chain.hash());
+            let sequence = chain.sequence() + 1;
+            let previous = chain.hash();
             let text = format!(
                 "{{\"sequence\":{sequence},\"previous\":\"{previous}\",\"at\":\"\",\"at_ms\":{second}000,{event}}}"
             );

@@ -79,7 +79,8 @@ impl Copier<'_> {
             Unchanged { leaves: Arc::new(&all - &changed), is_all: changed.is_empty() && in_base.eq(&owned) };
 
         let named = task.buckets.iter().filter_map(|id| Some((*id, map.buckets.get(id)?.name.clone())));
-        let (mut copied, mut read) = (Copied::default(), LeafSet::new());
+        let mut copied = Copied::default();
+        let mut read = LeafSet::new();
         let permit = self.permits.acquire().await;
         for buckets in named.collect::<Vec<_>>().chunks((FILES_MAX / self.readers).clamp(1, BUCKETS_MAX)) {
             let deltas = self.open(task.index, buckets, unchanged.clone()).await?;
@@ -93,7 +94,8 @@ impl Copier<'_> {
         }
         drop(permit);
 
-        let (mut stable, has_leaves) = (before.partitions, !before.leaves.is_empty());
+        let mut stable = before.partitions;
+        let has_leaves = !before.leaves.is_empty();
         let mut after = Digests::default();
         // A root is read before its leaves, so it is confirmed even if they show no change.
         if (!stable.is_empty() && (has_leaves || !read.is_empty())) || (has_leaves && !read.is_empty()) {
@@ -169,7 +171,8 @@ impl Copier<'_> {
         let buckets: Vec<_> = buckets.iter().map(|(id, name)| (*id, name.clone(), base_of(*id))).collect();
         let dir = Arc::clone(&self.folder);
         let open = move || {
-            let (mut deltas, mut problems) = (Deltas::new(), Vec::new());
+            let mut deltas = Deltas::new();
+            let mut problems = Vec::new();
             for (id, name, base) in buckets {
                 let mut delta = Delta::new(&dir, id, name);
                 problems.extend(base.and_then(|base| delta.build_on(&dir, &base, &unchanged).err()));

@@ -83,7 +83,8 @@ impl Subcommand for BackupCreate {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (members, client) = (Members::find(app).await?, app.client().await?);
+        let members = Members::find(app).await?;
+        let client = app.client().await?;
         let node = self.node.as_ref().map(|name| members.member(name)).transpose()?;
         let unconfirmed = self.confirm_buckets(&members, &client).await?;
         // The settings have to come from a node that knows those buckets.
@@ -98,7 +99,8 @@ impl Subcommand for BackupCreate {
         if self.no_resume {
             dir.discard_unfinished()?;
         }
-        let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
+        let lineage = members.view.lineage.clone();
+        let buckets = self.bucket.iter().cloned().collect();
         let scope = Scope { lineage, node: node.map(|node| node.name.clone()), buckets };
         let zone = client.site();
         SiteLag::check(app, &client).await.warn(&mut app.output, "this backup").await;
@@ -180,7 +182,8 @@ impl BackupCreate {
     async fn confirm_buckets(&self, members: &Members, client: &Client) -> Result<Option<Problem>, Problem> {
         let poller = Poller::new(RETRY_INTERVAL, Some(self.retry_for));
         loop {
-            let (confirmed, map) = (bucket_list::confirm(members, client).await, client.map());
+            let confirmed = bucket_list::confirm(members, client).await;
+            let map = client.map();
             match (confirmed, self.bucket.iter().find(|name| map.bucket_named(name).is_none())) {
                 (Ok(()), Some(name)) => return Err(unknown_bucket(&map, name)),
                 (_, None) if !self.bucket.is_empty() => return Ok(None),

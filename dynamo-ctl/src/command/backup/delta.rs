@@ -63,7 +63,8 @@ impl Delta {
         base: &Slice,
         unchanged: &Unchanged,
     ) -> Result<(), Problem> {
-        let (skips, now_ms) = (!unchanged.leaves.is_empty(), now_ms());
+        let skips = !unchanged.leaves.is_empty();
+        let now_ms = now_ms();
         let has_expired = |expires_ms: Option<u64>| expires_ms.is_some_and(|at| at <= now_ms);
         let is_same = skips && !has_expired(base.expires_ms) && (unchanged.is_all || base.layers.is_empty());
         let mut sizes = base.layers.iter().map(|layer| layer.bytes);
@@ -73,11 +74,13 @@ impl Delta {
         }
         let layers = base.layers.iter().map(|layer| dir.recheck(layer)).collect::<Result<_, _>>()?;
         let mut slice = Slice { layers, has_collections: base.has_collections && skips, ..*base };
-        let (mut known, mut expired) = (BTreeMap::new(), LeafSet::new());
+        let mut known = BTreeMap::new();
+        let mut expired = LeafSet::new();
         if !is_same {
             let (records, corruption) = dir.records(&slice);
             corruption.map_or(Ok(()), Err)?;
-            (slice.keys, slice.expires_ms) = (0, None);
+            slice.keys = 0;
+            slice.expires_ms = None;
             for record in records {
                 let (key, line) = record?;
                 let leaf = self.leaf_of(&key);
@@ -93,8 +96,10 @@ impl Delta {
                 known.insert(key, blake3::hash(&line));
             }
         }
-        (self.slice, self.known, self.skipped, self.expired) =
-            (slice, known, Arc::clone(&unchanged.leaves), expired);
+        self.slice = slice;
+        self.known = known;
+        self.skipped = Arc::clone(&unchanged.leaves);
+        self.expired = expired;
         Ok(())
     }
 

@@ -52,9 +52,12 @@ impl Guarantee {
 /// The cluster-wide settings that a backup covers: those in the routing map.
 pub(super) fn cluster_defaults(map: &ClusterMap) -> ClusterConfig {
     let mut config = ClusterConfig::default();
-    (config.r, config.w) = (map.quorum.r(), map.quorum.w());
-    (config.strict, config.durability) = (map.strict, map.durability);
-    (config.value_bytes_max, config.siblings_max) = (map.value_bytes_max, map.siblings_max);
+    config.r = map.quorum.r();
+    config.w = map.quorum.w();
+    config.strict = map.strict;
+    config.durability = map.durability;
+    config.value_bytes_max = map.value_bytes_max;
+    config.siblings_max = map.siblings_max;
     config
 }
 

@@ -77,7 +77,9 @@ impl Item for BackupRow {
 /// returns the manifests.
 fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> Result<Vec<Manifest>, Stop> {
     let mut verified = Vec::new();
-    let (mut checked, mut problems, mut items) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let mut checked = BTreeMap::new();
+    let mut problems = Vec::new();
+    let mut items = Vec::new();
     for id in ids {
         match dir.manifest(&id) {
             Ok(manifest) if verifies => {
@@ -172,7 +174,8 @@ impl Subcommand for BackupVerify {
                 .with_hint("check this machine's clock, then run `dynamo-ctl backup create`")
                 .into());
         }
-        let (age_ms, newest) = (now_ms().saturating_sub(newest.began_ms), &newest.id);
+        let age_ms = now_ms().saturating_sub(newest.began_ms);
+        let newest = &newest.id;
         if self.max_age.is_some_and(|max_age| age_ms > in_ms(max_age)) {
             let error =
                 format!("backup {newest} is {} old, which exceeds --max-age", format_duration(age_ms));

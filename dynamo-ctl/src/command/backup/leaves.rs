@@ -123,8 +123,11 @@ mod tests {
 
     fn reported(digests: &[(u32, Option<u64>)], reap_epoch: u64, has_all_members: bool) -> Leaves {
         let mut page = LeafDigests::default();
-        (page.first, page.last, page.digests) = (8, 14, digests.to_vec());
-        (page.reap_epoch, page.has_all_members) = (reap_epoch, has_all_members);
+        page.first = 8;
+        page.last = 14;
+        page.digests = digests.to_vec();
+        page.reap_epoch = reap_epoch;
+        page.has_all_members = has_all_members;
         Leaves::reported(8..=15, &[page])
     }
 
@@ -141,7 +144,8 @@ mod tests {
 
     #[test]
     fn a_leaf_that_changes_while_it_is_read_is_read_again_even_if_it_changes_back() {
-        let (before, read) = (reported(&[], 0, true), (8..=15).collect());
+        let before = reported(&[], 0, true);
+        let read = (8..=15).collect();
         let saved =
             before.settled(&Leaves::default(), &LeafSet::new(), &read, &reported(&[(9, Some(1))], 0, true));
         assert_eq!(changed(&before, &saved), [9, 15]);
@@ -149,7 +153,8 @@ mod tests {
 
     #[test]
     fn only_the_leaves_read_during_an_outage_are_read_again_after_a_purge() {
-        let (healthy, outage) = (reported(&[], 0, true), reported(&[(9, Some(1))], 0, false));
+        let healthy = reported(&[], 0, true);
+        let outage = reported(&[(9, Some(1))], 0, false);
         let unchanged = (8..=14).filter(|&leaf| leaf != 9).collect();
         let saved = outage.settled(&healthy, &unchanged, &[9].into(), &outage);
         assert_eq!(changed(&outage, &saved), [15]);

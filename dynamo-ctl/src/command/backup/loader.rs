@@ -142,7 +142,8 @@ impl Loader<'_> {
     async fn send(&mut self, app: &mut App, job: &mut Job<'_>, batches: &mut Batches) -> Result<(), Stop> {
         let is_bucket_missing = job.destination.id().is_none()
             && (job.import_options.dry_run || job.import_options.absent == Absent::Left);
-        let (saved, failed_before) = (job.destination.saved, self.throttle.level.failed);
+        let saved = job.destination.saved;
+        let failed_before = self.throttle.level.failed;
         for slice in &saved.slices {
             for record in self.reader.records(slice) {
                 let (key, text) = record?;
@@ -153,7 +154,8 @@ impl Loader<'_> {
                 let bytes = text.len() as u64;
                 self.throttle.level.failed = failed_before + job.row.failed;
                 self.throttle.count(1, bytes, &mut app.output)?.await;
-                let (line, bucket) = (self.throttle.level.records, job.destination.name().clone());
+                let line = self.throttle.level.records;
+                let bucket = job.destination.name().clone();
                 let Ok(Line::Record(record)) = line::read(&text) else {
                     job.count(
                         LineResult::bad_line(line, format!("cannot parse the record for {key}")),

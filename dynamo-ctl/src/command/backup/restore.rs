@@ -137,7 +137,8 @@ impl Subcommand for Restore {
         let (dir, manifest) = self.selection.open(&mut app.output)?;
         let mut members = Members::find(app).await?;
         let client = app.client_for_writes(self.dry_run).await?;
-        let (confirmed, map) = (bucket_list::confirm(&members, &client).await, client.map());
+        let confirmed = bucket_list::confirm(&members, &client).await;
+        let map = client.map();
         // A stale map must not make a bucket look deleted.
         if manifest.buckets.iter().any(|saved| map.bucket_named(self.target(saved)).is_none()) {
             confirmed?;
@@ -149,7 +150,8 @@ impl Subcommand for Restore {
         let is_origin =
             members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
         let value_limit = ValueLimit::new(&members, &client, manifest.settings.value_bytes_max);
-        let (buckets, mut jobs) = (members.buckets().await?, Vec::new());
+        let buckets = members.buckets().await?;
+        let mut jobs = Vec::new();
         for saved in &manifest.buckets {
             let name = self.target(saved);
             let mut destination = Destination::new(&members, &client, name, saved, value_limit.normal);

@@ -51,8 +51,8 @@ impl<'a> Reader<'a> {
     /// Reports corruption in the bucket just read. Returns the number of unreadable keys, or 0 if every key
     /// named by --key was found.
     pub(super) fn end_bucket(&mut self, bucket: &Name, output: &mut Output) -> u64 {
-        let (found, corruption) =
-            (std::mem::take(&mut self.found_in_bucket), std::mem::take(&mut self.corruption));
+        let found = std::mem::take(&mut self.found_in_bucket);
+        let corruption = std::mem::take(&mut self.corruption);
         self.found += found;
         for (problem, keys) in &corruption {
             output.note(&format!(

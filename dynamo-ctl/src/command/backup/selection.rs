@@ -79,7 +79,8 @@ impl Selection {
                 Err(problem) => output.note(&format!("{}; that backup was not considered", problem.error)),
             }
         }
-        let (dates, mut series) = (Dates::of(dir, &all)?, BTreeMap::<_, Vec<_>>::new());
+        let dates = Dates::of(dir, &all)?;
+        let mut series = BTreeMap::<_, Vec<_>>::new();
         for manifest in all.iter().filter(|manifest| manifest.id.starts_with(start)) {
             let mut scope = manifest.scope.clone();
             if let Some(bucket) = &self.bucket {

@@ -37,7 +37,8 @@ fn lifted_quota() -> Quota {
 
 fn quota_patch(quota: Quota) -> BucketConfigPatch {
     let mut patch = BucketConfigPatch::default();
-    (patch.quota_bytes, patch.quota_keys) = (Some(quota.bytes), Some(quota.keys));
+    patch.quota_bytes = Some(quota.bytes);
+    patch.quota_keys = Some(quota.keys);
     patch
 }
 
@@ -72,9 +73,11 @@ impl<'a> Destination<'a> {
         saved: &'a SavedBucket,
         cluster_value_bytes_max: u64,
     ) -> Self {
-        let (mut wanted, n) = (saved.settings.clone(), client.map().quorum.n());
+        let mut wanted = saved.settings.clone();
+        let n = client.map().quorum.n();
         wanted.name = name.clone();
-        (wanted.r, wanted.w) = (wanted.r.min(Some(n)), wanted.w.min(Some(n)));
+        wanted.r = wanted.r.min(Some(n));
+        wanted.w = wanted.w.min(Some(n));
         wanted.value_bytes_max = wanted.value_bytes_max.min(Some(cluster_value_bytes_max));
         Self {
             members,

@@ -44,7 +44,8 @@ impl Source<'_> {
     /// A scan from one leaf to another; `None` if there is nothing to read.
     fn scan(&self, buckets: &[BucketId], first: u32, last: u32) -> Option<RecordScan> {
         let mut scan = RecordScan::new(buckets.to_vec());
-        (scan.first, scan.last) = (leaf_ends(first).0, leaf_ends(last).1);
+        scan.first = leaf_ends(first).0;
+        scan.last = leaf_ends(last).1;
         // A fixed R would go stale if the replication factor changed during the backup.
         scan.majority = true;
         self.drop_deleted(&mut scan);
@@ -53,7 +54,8 @@ impl Source<'_> {
 
     /// Removes the buckets that are known to be deleted. Returns whether there were any.
     fn drop_deleted(&self, scan: &mut RecordScan) -> bool {
-        let (map, before) = (self.client.map(), scan.buckets.len());
+        let map = self.client.map();
+        let before = scan.buckets.len();
         scan.buckets.retain(|id| map.buckets.contains_key(id));
         scan.buckets.len() < before
     }
@@ -68,8 +70,8 @@ impl Source<'_> {
         let Some((&first, &last)) = partitions.first().zip(partitions.last()) else {
             return Digests::default();
         };
-        let (first, last) =
-            (*leaves_of(self.map.partitions, first).start(), *leaves_of(self.map.partitions, last).end());
+        let first = *leaves_of(self.map.partitions, first).start();
+        let last = *leaves_of(self.map.partitions, last).end();
         let Some(mut scan) = self.scan(buckets, first, last) else { return Digests::default() };
         scan.wants_leaf_digests = with_leaves;
         let timeout = DIGEST_TIMEOUT + DIGEST_ROUND_TRIPS * self.client.farthest_rtt();
@@ -107,7 +109,8 @@ pub(super) struct Pages<'a> {
 
 impl Pages<'_> {
     pub(super) async fn next(&mut self) -> Result<Option<Vec<(BucketId, Key, Got)>>, Problem> {
-        let (client, poller) = (self.source.client, Poller::new(RETRY_INTERVAL, Some(self.source.retry_for)));
+        let client = self.source.client;
+        let poller = Poller::new(RETRY_INTERVAL, Some(self.source.retry_for));
         while let Some(position) = self.cursor.position() {
             self.scan.first = position;
             let page = self.cursor.next_page().await.and_then(|records| {
@@ -138,7 +141,8 @@ impl Pages<'_> {
 
     fn failed(&self, error: ClientError) -> Problem {
         let problem = Problem::from(error);
-        let (cause, partition) = (problem.why().to_owned(), self.source.map.partitions.of(self.scan.first));
+        let cause = problem.why().to_owned();
+        let partition = self.source.map.partitions.of(self.scan.first);
         let map = self.source.client.map();
         let quorums = self.scan.buckets.iter().filter_map(|id| Some(read_quorum(&map, map.buckets.get(id)?)));
         let replicas = count(quorums.max().unwrap_or(map.quorum.r()).into(), "replica");

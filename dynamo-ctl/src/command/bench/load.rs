@@ -189,7 +189,8 @@ pub(super) struct RunOutcome {
 /// Runs the load to its end, or until [`Load::is_over`] is set.
 pub(super) async fn run(load: Arc<Load>, schedule: Schedule, recorder: Arc<Recorder>) -> RunOutcome {
     let began = Instant::now();
-    let (measure_from, workers) = (began + schedule.warm_up, Semaphore::new(schedule.concurrency as usize));
+    let measure_from = began + schedule.warm_up;
+    let workers = Semaphore::new(schedule.concurrency as usize);
     let counters = Counters::default();
     let run = Arc::new(Run { load, recorder, schedule, began, measure_from, workers, counters });
     let (mut tasks, is_overloaded) = if let Some(per_second) = schedule.per_second {

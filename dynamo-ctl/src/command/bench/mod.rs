@@ -295,7 +295,8 @@ impl Bench {
             }
             None => Bytes::from(format!("bench:{:08x}:", u32::from_be_bytes(random()?))),
         };
-        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
+        let strict = self.write.strictness.wanted();
+        let timeout = Some(app.timeout());
         let load = Load {
             client,
             bucket: self.place.bucket.clone(),
@@ -345,12 +346,16 @@ impl Bench {
         phase: Phase,
     ) -> Result<bool, Stop> {
         let interrupt = app.interrupt.clone();
-        let (mut next, mut done, mut rate) = (0, 0, Rate::default());
-        let (began, mut tick) = (Instant::now(), interval(TICK));
+        let mut next = 0;
+        let mut done = 0;
+        let mut rate = Rate::default();
+        let began = Instant::now();
+        let mut tick = interval(TICK);
         let mut in_flight = JoinSet::new();
         loop {
             while next < self.keys && in_flight.len() < SETUP_CONCURRENCY {
-                let (load, number) = (Arc::clone(load), next);
+                let load = Arc::clone(load);
+                let number = next;
                 in_flight.spawn(async move {
                     match phase {
                         Phase::Check => load.check_ownership(number).await,
@@ -403,7 +408,9 @@ impl Bench {
         };
         let mut running = tokio::spawn(load::run(Arc::clone(load), schedule, Arc::clone(recorder)));
         let interrupt = app.interrupt.clone();
-        let (began, mut tick, mut rate) = (Instant::now(), interval(TICK), Rate::default());
+        let began = Instant::now();
+        let mut tick = interval(TICK);
+        let mut rate = Rate::default();
         let mut is_interrupted = false;
         load.siblings.store(0, Relaxed);
         load.read_first.store(0, Relaxed);
@@ -489,7 +496,8 @@ impl Bench {
             Document { kind: "bench", lines: self.lines(load, &head), head, items: rows(measured) };
         app.output.document_with_footer(&document, &footer)?;
         if !self.cleanup {
-            let (keys, bucket) = (self.describe_keys(load), &load.bucket);
+            let keys = self.describe_keys(load);
+            let bucket = &load.bucket;
             app.output.note(&format!("{keys} remain in bucket {bucket}; use --cleanup to delete them"));
         }
         Ok(missed)
@@ -530,7 +538,8 @@ impl Bench {
             Some(rate) => format!("open loop, {rate}/s, concurrency up to {}", head.concurrency),
             None => format!("closed loop, concurrency {}", head.concurrency),
         };
-        let (keys, BenchHead { bucket, distribution, reads_percent, .. }) = (self.describe_keys(load), head);
+        let keys = self.describe_keys(load);
+        let BenchHead { bucket, distribution, reads_percent, .. } = head;
         vec![format!("{keys} in {bucket}, {distribution}, {reads_percent}% reads"), how]
     }
 }

@@ -16,7 +16,8 @@ pub(super) fn text(histogram: &Histogram<u64>) -> String {
     let mut cumulative = 0;
     for step in histogram.iter_quantiles(STEPS_PER_HALF) {
         cumulative += step.count_since_last_iteration();
-        let (value, share) = (ms(step.value_iterated_to() as f64), step.quantile_iterated_to());
+        let value = ms(step.value_iterated_to() as f64);
+        let share = step.quantile_iterated_to();
         // Writing to a `String` cannot fail.
         let _ = if share < 1.0 {
             writeln!(text, "{value:12.3} {share:14.12} {cumulative:10} {:14.2}", 1.0 / (1.0 - share))
@@ -24,9 +25,11 @@ pub(super) fn text(histogram: &Histogram<u64>) -> String {
             writeln!(text, "{value:12.3} {share:14.12} {cumulative:10}")
         };
     }
-    let (mean, deviation) = (ms(histogram.mean()), ms(histogram.stdev()));
+    let mean = ms(histogram.mean());
+    let deviation = ms(histogram.stdev());
     let _ = writeln!(text, "#[Mean    = {mean:12.3}, StdDeviation   = {deviation:12.3}]");
-    let (max, count) = (ms(histogram.max() as f64), histogram.len());
+    let max = ms(histogram.max() as f64);
+    let count = histogram.len();
     let _ = writeln!(text, "#[Max     = {max:12.3}, Total count    = {count:12}]");
     text
 }

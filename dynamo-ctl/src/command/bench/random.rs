@@ -76,7 +76,8 @@ impl Rng {
 
     /// A uniform length within `sizes`.
     pub(super) fn length(&mut self, sizes: &Sizes) -> u64 {
-        let (least, most) = (*sizes.0.start(), *sizes.0.end());
+        let least = *sizes.0.start();
+        let most = *sizes.0.end();
         least + self.below(most - least + 1)
     }
 }

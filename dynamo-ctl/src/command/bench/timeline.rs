@@ -41,7 +41,8 @@ impl Timeline {
         let mut lines = String::new();
         for CompletedOperation { at, latency, is_read, failure } in operations {
             let began = at.duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(*latency);
-            let (operation, result) = (if *is_read { "read" } else { "write" }, failure.unwrap_or("ok"));
+            let operation = if *is_read { "read" } else { "write" };
+            let result = failure.unwrap_or("ok");
             _ = writeln!(lines, "{},{},{operation},{result}", began.as_micros(), latency.as_micros());
         }
         if let Ok(file) = &mut self.file

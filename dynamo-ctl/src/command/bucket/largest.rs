@@ -57,7 +57,8 @@ impl Progress for Coverage {
     }
 
     fn whole(&self) -> Gauge {
-        let (read, all) = (self.partitions_read, self.partitions);
+        let read = self.partitions_read;
+        let all = self.partitions;
         Gauge {
             name: "scan".to_owned(),
             permille: Some((read * 1000 / all).into()),

@@ -29,7 +29,8 @@ impl Subcommand for BucketList {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let (buckets, usage) = (members.buckets().await?, usage(&members, &mut app.output).await);
+        let buckets = members.buckets().await?;
+        let usage = usage(&members, &mut app.output).await;
         app.output.document(&document(&map, &buckets, &usage))?;
         Ok(Exit::Ok)
     }
@@ -83,7 +84,9 @@ mod tests {
     fn what_a_bucket_has_of_its_own_is_marked() {
         let map = sample::map();
         let mut own = BucketConfig::new("carts".parse().unwrap());
-        (own.r, own.w, own.siblings_max) = (Some(1), Some(1), Some(8));
+        own.r = Some(1);
+        own.w = Some(1);
+        own.siblings_max = Some(8);
         own.conflict_policy = ConflictPolicy::Lww;
         let plain = map.buckets.iter().map(|(id, bucket)| (*id, BucketConfig::new(bucket.name.clone())));
         let buckets = plain.chain([(BucketId(0xca), own)]).collect();

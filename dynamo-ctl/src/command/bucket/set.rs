@@ -70,7 +70,8 @@ impl Subcommand for BucketSet {
         check(&patch, &map)?;
         require_support(&members, &patch)?;
         let old = before.map_or_else(|| BucketConfig::new(self.bucket.clone()), |(_, bucket)| bucket.clone());
-        let (id, new) = (before.map(|(id, _)| *id), patch.apply(&old));
+        let id = before.map(|(id, _)| *id);
+        let new = patch.apply(&old);
         if let Some(error) = new.local_conditions_error() {
             let hint = if new.linearizable {
                 "keep locks and sessions in separate buckets"

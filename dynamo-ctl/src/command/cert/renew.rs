@@ -81,7 +81,8 @@ impl Subcommand for CertRenew {
         let names = names_of(&pem).map_err(|error| not_an_identity(file, &error))?;
         let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
         if old.cluster != authority.cluster() {
-            let (file, dir) = (file.display(), self.dir.display());
+            let file = file.display();
+            let dir = self.dir.display();
             let error = format!("{file} and the CA in {dir} belong to different clusters");
             let cause =
                 format!("the certificate is for cluster {}, the CA for {}", old.cluster, authority.cluster());

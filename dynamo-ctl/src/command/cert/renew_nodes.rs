@@ -67,7 +67,8 @@ pub(super) async fn run(
         .into());
     }
     // Every node is checked before any is changed.
-    let (mut renewals, mut rows) = (Vec::new(), Vec::new());
+    let mut renewals = Vec::new();
+    let mut rows = Vec::new();
     for node in members.members() {
         if node.program.as_ref().is_some_and(|program| !program.speaks.supports(Feature::RemoteRenewal)) {
             let error = format!(
@@ -131,7 +132,8 @@ async fn certify<'a>(
     authority: &Authority,
     days: u32,
 ) -> Result<Renewal<'a>, Problem> {
-    let (clock, name) = (Clock::system(), &node.name);
+    let clock = Clock::system();
+    let name = &node.name;
     let refused =
         |cause: String| Problem::refused(format!("cannot renew {name}; nothing was changed")).because(cause);
     // The host names are copied from this certificate, so it must be the genuine one that the member connected with.

@@ -83,7 +83,8 @@ impl Subcommand for CertRevoke {
             let change = Command::Revoke { certificates: vec![certificate] };
             revocation.version = Some(members.apply(app, &change, &["cert list-revoked"]).await?);
         }
-        let (lines, name) = (revocation.lines(), revocation.serial.clone());
+        let lines = revocation.lines();
+        let name = revocation.serial.clone();
         app.output.summary("certificate-revoked", revocation, lines, &name)?;
         Ok(Exit::Ok)
     }

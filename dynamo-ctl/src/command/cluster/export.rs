@@ -59,8 +59,9 @@ impl Subcommand for ClusterExport {
         // A node's certificate gets its own host without being listed.
         names.retain(|name| !nodes.values().all(|node| certificate_name(node.host()).as_ref() == Some(name)));
         let [http_port, redis_port] = common.map_or([None; 2], |ports| ports.map(Some));
-        let (settings, buckets, replicas) =
-            (members.settings().await?, members.buckets().await?, members.view.quorum.n());
+        let settings = members.settings().await?;
+        let buckets = members.buckets().await?;
+        let replicas = members.view.quorum.n();
         let majority = Quorum::majority(replicas).ok().map(Quorum::r);
         let buckets = buckets.values().map(|bucket| (bucket.name.clone(), BucketEntry::of(bucket)));
         let local_quorums = settings.local_quorums == Some(true);

@@ -71,7 +71,8 @@ impl Subcommand for ClusterInit {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (quorum, partitions) = (self.quorum()?, self.partitions()?);
+        let quorum = self.quorum()?;
+        let partitions = self.partitions()?;
         let found = self.find(app).await?;
         let (first, members) = validate_members(found, quorum)?;
         let local_quorums = self.replicas_per_zone.is_some();
@@ -190,7 +191,8 @@ fn validate_members(
         return Err(refused(format!("these nodes already belong to a cluster: {taken}"))
             .with_hint("see `dynamo-ctl cluster show`"));
     }
-    let (mut ids, mut names) = (BTreeSet::new(), BTreeSet::new());
+    let mut ids = BTreeSet::new();
+    let mut names = BTreeSet::new();
     for (_, who) in &found {
         if !ids.insert(who.node) {
             return Err(Problem::usage(format!("{} is listed twice", who.name)));
@@ -200,7 +202,8 @@ fn validate_members(
         }
     }
     if found.len() < usize::from(quorum.n()) {
-        let (wanted, given) = (quorum.n(), found.len());
+        let wanted = quorum.n();
+        let given = found.len();
         return Err(Problem::usage(format!(
             "replication factor {wanted} requires at least {wanted} nodes; {given} given"
         )));

@@ -157,10 +157,12 @@ impl Subcommand for ClusterSet {
         if change.changed && !self.dry_run {
             if before.background == after.background {
                 // A concurrent change of the pacing is then no conflict.
-                (before.background, after.background) = (None, None);
+                before.background = None;
+                after.background = None;
             }
             if before.no_primary_zones == after.no_primary_zones {
-                (before.no_primary_zones, after.no_primary_zones) = (None, None);
+                before.no_primary_zones = None;
+                after.no_primary_zones = None;
             }
             let command = Command::SetCluster {
                 before: before.clone(),
@@ -193,7 +195,8 @@ impl ClusterSet {
     async fn stage_replicas(&self, app: &mut App, members: &Members, replicas: u8) -> Result<Exit, Stop> {
         let before = members.view.quorum;
         let after = before.resized(replicas).map_err(|error| Problem::usage(error.to_string()))?;
-        let (r, w) = (self.r.unwrap_or(after.r()), self.w.unwrap_or(after.w()));
+        let r = self.r.unwrap_or(after.r());
+        let w = self.w.unwrap_or(after.w());
         if (r, w) != (after.r(), after.w()) {
             let error = "--r and --w cannot be chosen together with --replicas; nothing was changed";
             return Err(bad_setting(error)
@@ -246,7 +249,8 @@ fn replicas_flag(local_quorums: bool) -> &'static str {
 /// Checks that replicas per zone can be turned on or off.
 fn check_switch(members: &Members, replicas: u8, local_quorums: bool) -> Result<(), Problem> {
     require_local_quorums(members)?;
-    let (n, flag) = (members.view.quorum.n(), replicas_flag(local_quorums));
+    let n = members.view.quorum.n();
+    let flag = replicas_flag(local_quorums);
     let effect = format!("{flag} turns replicas per zone {}", if local_quorums { "on" } else { "off" });
     if !members.with_lost().is_sorted_by(|one, other| one.zone == other.zone) {
         let remedy = if local_quorums {

@@ -129,7 +129,8 @@ fn line_of(text: &str, profile: Option<&Name>, key: &str) -> Option<usize> {
     let below = heading.as_ref().map(|heading| format!("{heading}.{key}"));
     let is_key =
         |line: &str| line.split('=').next().is_some_and(|name| name.trim() == key) && line.contains('=');
-    let (mut is_inside, mut own) = (profile.is_none(), None);
+    let mut is_inside = profile.is_none();
+    let mut own = None;
     for (number, line) in (1..).zip(text.lines()) {
         if below.as_ref().is_some_and(|below| opens(line, below)) {
             return Some(number);

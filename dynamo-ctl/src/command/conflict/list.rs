@@ -83,7 +83,8 @@ impl Subcommand for ConflictList {
         }
         let mut survey = surveyor.survey(&query);
         let mut keys = KeyLines::new(self.filters.key_encoding, self.null);
-        let (format, is_sorted) = (app.output.format(), app.output.shape.sort_by.is_some());
+        let format = app.output.format();
+        let is_sorted = app.output.shape.sort_by.is_some();
         if format != Format::Jsonl && (format != Format::Name || is_sorted) {
             return self.collect(survey, &mut app.output, now_ms, keys).await;
         }
@@ -136,7 +137,8 @@ impl ConflictList {
         now_ms: u64,
         keys: &mut KeyLines,
     ) -> Result<(), Stop> {
-        let (mut left, mut last) = (self.limit.unwrap_or(u64::MAX), None);
+        let mut left = self.limit.unwrap_or(u64::MAX);
+        let mut last = None;
         while let Some(next) = survey.next_row(self.filters.key_encoding, now_ms).await {
             if left == 0 {
                 output.flush()?;

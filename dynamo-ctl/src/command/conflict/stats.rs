@@ -78,7 +78,8 @@ fn cause_name(cause: Cause) -> &'static str {
 impl Count {
     fn take(&mut self, conflict: &ConflictForm) {
         // The last class has no bound.
-        let ([ages @ .., oldest], [counts @ .., largest]) = (AGES, SIBLINGS);
+        let [ages @ .., oldest] = AGES;
+        let [counts @ .., largest] = SIBLINGS;
         let age = ages.into_iter().find(|(below, _)| conflict.age_ms < *below).unwrap_or(oldest);
         let siblings = counts.into_iter().find(|(most, _)| conflict.siblings <= *most).unwrap_or(largest);
         self.total.add(conflict);

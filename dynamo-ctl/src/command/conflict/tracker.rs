@@ -118,7 +118,10 @@ impl Poll<'_> {
     /// Records the next conflict, given whether it matches the filters. Returns false at the memory limit.
     pub(super) fn observe(&mut self, next: KnownConflict, nodes: &[NodeId], fits: bool) -> bool {
         let reporters = next.known.iter().filter_map(|(number, _)| nodes.get(*number).copied()).collect();
-        let (token, bucket, key, note) = (next.token, next.bucket, next.key.clone(), next.note);
+        let token = next.token;
+        let bucket = next.bucket;
+        let key = next.key.clone();
+        let note = next.note;
         let mut seen = TrackedConflict { token, bucket, key, note, reporters, is_followed: fits };
         self.bytes += seen.bytes();
         if self.bytes > BYTES_MAX {
@@ -185,7 +188,8 @@ mod tests {
 
     /// A conflict reported by the nodes with these indexes.
     fn conflict(key: &str, siblings: u32, reporters: &[usize]) -> KnownConflict {
-        let (bucket, key) = (BucketId(1), Key::new(key.to_owned()).unwrap());
+        let bucket = BucketId(1);
+        let key = Key::new(key.to_owned()).unwrap();
         let cause = Cause::NoContext;
         let note = ConflictNote { siblings, tombstones: 0, bytes: 8, since_ms: 1, newest_ms: 2, cause };
         let known = reporters.iter().map(|number| (*number, note)).collect();
@@ -225,7 +229,8 @@ mod tests {
     fn each_transition_is_reported_once() {
         use TransitionKind::{Arisen, Changed, Existing, Resolved};
         let mut tracker = ConflictTracker::default();
-        let (a, b) = (conflict("a", 2, &[0, 1]), conflict("b", 2, &[0]));
+        let a = conflict("a", 2, &[0, 1]);
+        let b = conflict("b", 2, &[0]);
         assert_eq!(poll(&mut tracker, vec![a.clone()], &[]), [(Existing, "a".into())]);
         assert_eq!(poll(&mut tracker, vec![a.clone()], &[]), []);
         assert_eq!(poll(&mut tracker, vec![a.clone(), b.clone()], &[]), [(Arisen, "b".into())]);
@@ -264,7 +269,8 @@ mod tests {
     fn an_unresponsive_node_does_not_resolve_conflicts() {
         use TransitionKind::{Existing, Resolved};
         let mut tracker = ConflictTracker::default();
-        let (a, b) = (conflict("a", 2, &[0]), conflict("b", 3, &[0, 1]));
+        let a = conflict("a", 2, &[0]);
+        let b = conflict("b", 3, &[0, 1]);
         let both = [(Existing, "a".to_owned()), (Existing, "b".to_owned())];
         assert_eq!(poll(&mut tracker, vec![a.clone(), b.clone()], &[]), both);
         let less = conflict("b", 2, &[1]);

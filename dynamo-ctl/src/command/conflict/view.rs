@@ -125,7 +125,9 @@ impl<'a> Rendered<'a> {
     pub(super) fn show(&self, others: &[Self], lines_max: usize) -> Vec<String> {
         let differences = others.iter().filter_map(|other| self.first_difference(other)).collect();
         let total = self.lines().count();
-        let (chosen, mut shown, mut next) = (choose_lines(total, differences, lines_max), Vec::new(), 0);
+        let chosen = choose_lines(total, differences, lines_max);
+        let mut shown = Vec::new();
+        let mut next = 0;
         let omitted = |lines: usize, noun| (lines > 0).then(|| format!("({})", count(lines as u64, noun)));
         for (index, line) in self.lines().enumerate().filter(|(index, _)| chosen.contains(index)) {
             shown.extend(omitted(index - next, "earlier line"));
@@ -168,7 +170,8 @@ fn escaped(line: &str) -> String {
 
 /// Breaks a line wherever it reaches the width.
 pub(super) fn wrapped(line: &str, width: usize) -> String {
-    let (mut text, mut column) = (String::with_capacity(line.len()), 0);
+    let mut text = String::with_capacity(line.len());
+    let mut column = 0;
     for character in line.chars() {
         let columns = character.width().unwrap_or(0);
         if column + columns > width {

@@ -134,8 +134,10 @@ impl ConflictWatch {
         if !is_wanted {
             return Ok(());
         }
-        let (map, now_ms) = (&surveyor.map, now_ms());
-        let (encoding, nodes) = (self.filters.key_encoding, &surveyor.nodes);
+        let map = &surveyor.map;
+        let now_ms = now_ms();
+        let encoding = self.filters.key_encoding;
+        let nodes = &surveyor.nodes;
         let mut conflict = ConflictForm::new(&transition.conflict, map, nodes, encoding, now_ms);
         if let Some(name) = names.0.get(&transition.conflict.bucket) {
             conflict.bucket.clone_from(name);
@@ -198,7 +200,8 @@ mod tests {
 
     #[test]
     fn a_deleted_bucket_keeps_its_name() {
-        let (mut names, mut map) = (BucketNames::default(), sample::map());
+        let mut names = BucketNames::default();
+        let mut map = sample::map();
         let (id, bucket) =
             map.buckets.iter().next().map(|(id, bucket)| (*id, bucket.name.to_string())).unwrap();
         names.learn(&map);

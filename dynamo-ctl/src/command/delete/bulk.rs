@@ -82,7 +82,9 @@ impl Delete {
         let matches_nothing =
             self.from.is_some() && !keys.is_empty() && summary.not_found == summary.selected;
         let not_found = summary.not_found;
-        let (lines, deleted, failed) = (vec![summary.line()], summary.deleted, summary.failed);
+        let lines = vec![summary.line()];
+        let deleted = summary.deleted;
+        let failed = summary.failed;
         app.output.summary("delete-keys", summary, lines, name.as_str())?;
         if failed > 0 {
             let aborted = if failed >= FAILURES_MAX { "aborted: " } else { "" };
@@ -159,7 +161,8 @@ impl Delete {
             selected,
             ..Summary::default()
         };
-        let (window, timeout) = (self.limits.read_window(Duration::ZERO), Some(app.timeout()));
+        let window = self.limits.read_window(Duration::ZERO);
+        let timeout = Some(app.timeout());
         let mut throttle = Throttle::new("delete", &self.limits, &app.output);
         let mut batches = stream::iter(keys.chunks(window.keys.into()))
             .map(|keys| self.delete_batch(client, bucket, timeout, keys))
@@ -201,7 +204,9 @@ impl Delete {
         timeout: Option<Duration>,
         keys: &'a [Key],
     ) -> (Vec<(&'a Key, Result<Outcome, ClientError>)>, u64) {
-        let (policy, bucket, strict) = (bucket.conflict_policy, &bucket.name, self.write.strictness.wanted());
+        let policy = bucket.conflict_policy;
+        let bucket = &bucket.name;
+        let strict = self.write.strictness.wanted();
         let options = PutOptions {
             w: self.write.w,
             strict,
@@ -210,7 +215,10 @@ impl Delete {
             ..PutOptions::default()
         };
         let named: Vec<_> = keys.iter().map(|key| (bucket.clone(), key.clone())).collect();
-        let (mut outcomes, mut found, mut writes, mut bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let mut outcomes = Vec::new();
+        let mut found = Vec::new();
+        let mut writes = Vec::new();
+        let mut bytes = 0;
         // Under last-writer-wins a tombstone must rank just above what was read, or it would defeat a concurrent write.
         let origin = Origin::new(if policy == ConflictPolicy::Lww { 0 } else { now_ms() }, policy);
         for (key, got) in

@@ -103,7 +103,8 @@ impl Subcommand for Delete {
             None => None,
         };
         let client = app.client_for_writes(self.dry_run).await?;
-        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
+        let strict = self.write.strictness.wanted();
+        let timeout = Some(app.timeout());
         let context = if given.is_some() || self.if_match.is_some() {
             given
         } else {

@@ -31,7 +31,8 @@ pub(super) async fn with_prefix(
             "to delete every key, run `dynamo-ctl keys -b {bucket} -o jsonl | dynamo-ctl delete -b {bucket} --from -`"
         )));
     }
-    let (mut stream, mut keys) = (client.scan(&place.bucket, &options).await?, Vec::new());
+    let mut stream = client.scan(&place.bucket, &options).await?;
+    let mut keys = Vec::new();
     while let Some(key) = stream.next().await {
         keys.push(key.map_err(|missing| missing.error)?);
     }

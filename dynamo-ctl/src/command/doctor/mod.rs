@@ -131,7 +131,8 @@ impl Doctor {
         let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
         let mut survey = Survey::with(app, &members, thresholds).await?;
         checkup::run(app, &members, &mut survey).await;
-        let (mut findings, mut is_cause_shown) = (Vec::new(), false);
+        let mut findings = Vec::new();
+        let mut is_cause_shown = false;
         for finding in &survey.findings {
             let is_wanted = self.is_wanted(finding, &nodes);
             if !finding.is_symptom {

@@ -111,10 +111,12 @@ impl Reader {
         for (id, bucket) in names.iter().filter_map(|name| self.map.bucket_named(name)) {
             by_quorum.entry(self.options.r.or(bucket.r)).or_default().push(id);
         }
-        let (first, last) = (PartitionId(partitions.start), PartitionId(partitions.end - 1));
+        let first = PartitionId(partitions.start);
+        let last = PartitionId(partitions.end - 1);
         let scan_of = |buckets| {
             let mut scan = RecordScan::new(buckets).over(self.map.partitions, first, last);
-            (scan.prefix, scan.limit) = (self.prefix.to_vec(), self.window.keys.into());
+            scan.prefix = self.prefix.to_vec();
+            scan.limit = self.window.keys.into();
             if let Some((key, &bucket)) = after.zip(scan.buckets.first()) {
                 scan.first = Token(Token::of(bucket, key).0.saturating_add(1)).clamp(scan.first, scan.last);
             }

@@ -310,7 +310,8 @@ impl Export {
             workers.spawn(job::work(Arc::clone(&reader), Arc::clone(&queue), sender.clone()));
         }
         drop(sender);
-        let (began, mut meter) = (Instant::now(), ThroughputMeter::default());
+        let began = Instant::now();
+        let mut meter = ThroughputMeter::default();
         // A progress bar would garble records that are printed to the same terminal.
         let shares_terminal = is_to_stdout && app.output.is_terminal;
         let mode = if shares_terminal { Mode::None } else { self.progress.quiet_unless_terminal() };
@@ -353,7 +354,8 @@ impl Export {
             None => "use --resume FILE to make an export resumable".to_owned(),
         };
         if let Some(path) = &result.partial_path {
-            let (file, path) = (self.to.display(), path.display());
+            let file = self.to.display();
+            let path = path.display();
             app.output.note(&format!("{file} is unchanged; the partial export is in {path}"));
         }
         if result.is_interrupted {
@@ -375,7 +377,8 @@ impl Export {
             app.output.detail(&format!("{} keys were exported", result.end.records));
             return Ok(Exit::Ok);
         };
-        let (partitions, keys) = (result.end.partitions_missing, result.end.keys_missing);
+        let partitions = result.end.partitions_missing;
+        let keys = result.end.keys_missing;
         let what = format!("{partitions} partitions and {keys} keys are missing");
         Err(Problem::new(Exit::Partly, "export-partial", what).because(first).with_hint(resume_hint).into())
     }

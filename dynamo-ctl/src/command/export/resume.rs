@@ -95,7 +95,8 @@ impl ExportCheckpoint {
 
     /// Fails unless this checkpoint belongs to the requested export.
     pub(super) fn check_matches(&self, asked: &Self) -> Result<(), Problem> {
-        let (one, other) = (&self.header, &asked.header);
+        let one = &self.header;
+        let other = &asked.header;
         let differs = [
             ("cluster", self.cluster_id != asked.cluster_id),
             ("buckets", one.buckets != other.buckets),
@@ -200,7 +201,8 @@ mod tests {
 
     #[test]
     fn remaining_jobs_follow_from_the_checkpoint() {
-        let (mut resume_state, a) = (resume_state(), "a".parse().unwrap());
+        let mut resume_state = resume_state();
+        let a = "a".parse().unwrap();
         let key = |text: &'static str| Key::new(text).unwrap();
         let scan = |buckets: &[&str], partitions, after| Job::Scan {
             buckets: buckets.iter().map(|name| name.parse().unwrap()).collect(),

@@ -236,7 +236,8 @@ mod tests {
     #[test]
     fn an_immediate_crash_leaves_a_resumable_checkpoint() {
         let home = tempfile::tempdir().unwrap();
-        let (file, checkpoint) = (home.path().join("out.partial"), home.path().join("far"));
+        let file = home.path().join("out.partial");
+        let checkpoint = home.path().join("far");
         let header = Header {
             export: "07".into(),
             cluster: "dev".into(),

@@ -136,7 +136,8 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
                 .unwrap_or_else(|| "it has an empty store and no cluster metadata".to_owned()),
         });
     let lost = nodes.iter().filter(|node| node.is_lost);
-    let (cluster, mut other_quorums) = (scenario.quorums.cluster(), BTreeMap::new());
+    let cluster = scenario.quorums.cluster();
+    let mut other_quorums = BTreeMap::new();
     let local: Vec<_> = all.iter().map(|partition| scenario.sites.weakest(partition)).collect();
     for quorum in
         local.iter().map(|partition| scenario.quorums.of(&partition.owners)).filter(|own| *own != cluster)

@@ -72,7 +72,8 @@ impl Subcommand for HintDrop {
 
 impl HintDrop {
     fn effect(&self, owner: &NodeView, hints: u64) -> String {
-        let (hints, name) = (count(hints, "hint"), &owner.name);
+        let hints = count(hints, "hint");
+        let name = &owner.name;
         if self.accept_loss {
             format!(
                 "drop {hints} for {name} without confirmation from other replicas: acknowledged writes with no other copy will be LOST"

@@ -55,7 +55,8 @@ impl Subcommand for HintSend {
                 if line.left == 0 {
                     line.outcome = Outcome::Done;
                 } else if let Some(why) = down_reason(line) {
-                    (line.outcome, line.why) = (Outcome::Stays, Some(why));
+                    line.outcome = Outcome::Stays;
+                    line.why = Some(why);
                 }
             })
             .await?;

@@ -192,7 +192,9 @@ impl Subcommand for Import {
         };
         app.interrupt.handle();
         running.run(app).await?;
-        let (mut tally, mut display, end) = (running.tally, running.display, running.end);
+        let mut tally = running.tally;
+        let mut display = running.display;
+        let end = running.end;
         display.clear();
         tally.print(&mut app.output)?;
         if tally.summary.repeated > 0 && tally.summary.failed == 0 {
@@ -208,8 +210,10 @@ impl Subcommand for Import {
 
 impl Import {
     fn options(&self, app: &App, buckets: Option<&BTreeMap<BucketId, BucketConfig>>) -> ImportOptions {
-        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
-        let (w, durability) = (self.write.w, self.write.durability);
+        let strict = self.write.strictness.wanted();
+        let timeout = Some(app.timeout());
+        let w = self.write.w;
+        let durability = self.write.durability;
         ImportOptions {
             absent: policy::Absent::Written,
             purpose: writes::Purpose::Import,
@@ -224,7 +228,8 @@ impl Import {
     }
 
     fn resume_state(&self, client: &Client) -> Result<ImportCheckpoint, Problem> {
-        let (cluster, policy) = (client.map().cluster, self.policy.policy());
+        let cluster = client.map().cluster;
+        let policy = self.policy.policy();
         let fresh = ImportCheckpoint::new(cluster, &self.from, policy, self.bucket.clone());
         let Some(path) = &self.resume else { return Ok(fresh) };
         match checkpoint::load::<ImportCheckpoint>(path)? {
@@ -320,7 +325,8 @@ impl Importer<'_> {
             if !self.is_reading || self.waiting.as_ref().is_some_and(|work| self.is_in_flight(work)) {
                 self.in_flight.flush();
             }
-            let (next_start, due) = (self.next_start(), self.in_flight.due());
+            let next_start = self.next_start();
+            let due = self.in_flight.due();
             tokio::select! {
                 biased;
                 () = interrupt.signalled(), if !self.tally.summary.is_interrupted => {
@@ -454,7 +460,8 @@ impl Importer<'_> {
         if collection.len() as u64 > limits.entries_max()
             || collection.bytes() as u64 > limits.bytes_max(u64::MAX)
         {
-            let (key, name) = (preview(work.key.as_bytes(), 60), &work.bucket);
+            let key = preview(work.key.as_bytes(), 60);
+            let name = &work.bucket;
             let note = format!(
                 "note: `{key}` exceeds a collection limit of bucket {name}, so it cannot grow; `dynamo-ctl doctor` names such keys"
             );

@@ -62,7 +62,8 @@ impl Subcommand for Inspect {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (bucket, key) = (&self.place.bucket, self.place.key(&self.key)?);
+        let bucket = &self.place.bucket;
+        let key = self.place.key(&self.key)?;
         let client = app.client().await?;
         let inspection = client.inspect(bucket, &key, Some(app.timeout())).await?;
         let map = client.map();
@@ -128,7 +129,8 @@ fn totals(inspection: &Inspection, map: &ClusterMap) -> Vec<NodeTotal> {
         if let Element::Total(total) = entry.element {
             let (sum, starts) =
                 nodes.entry(crate::schema::clock::ClockEntryForm::of(&entry.dot, map).node).or_default();
-            (*sum, *starts) = (sum.saturating_add(total), *starts + 1);
+            *sum = sum.saturating_add(total);
+            *starts += 1;
         }
     }
     nodes
@@ -154,20 +156,22 @@ mod tests {
             stored.entries.push(Contribution::new(Element::Member(member.into()), dot));
         }
         let members = members.iter().map(|&(member, _)| member.into()).collect();
-        (stored.data_type, stored.contents) =
-            (Some(DataType::Set), Contents::Collection(Collection::Set(members), None));
+        stored.data_type = Some(DataType::Set);
+        stored.contents = Contents::Collection(Collection::Set(members), None);
         stored
     }
 
     #[test]
     fn a_replica_that_is_behind_shows_what_it_lacks_and_what_was_removed() {
-        let (new, old) = (set(&[("bread", 2), ("milk", 1)]), set(&[("eggs", 1), ("milk", 1)]));
+        let new = set(&[("bread", 2), ("milk", 1)]);
+        let old = set(&[("eggs", 1), ("milk", 1)]);
         let replicas = vec![
             Replica::new(NodeId(1), true, false, Ok(old)),
             Replica::new(NodeId(2), true, true, Ok(new.clone())),
             Replica::new(NodeId(3), true, false, Err("timed out".to_owned())),
         ];
-        let (inspection, map) = (Inspection::new(replicas, new), sample::map());
+        let inspection = Inspection::new(replicas, new);
+        let map = sample::map();
         let forms: Vec<_> =
             inspection.replicas.iter().map(|replica| ReplicaRow::new(replica, &map)).collect();
         assert_eq!(

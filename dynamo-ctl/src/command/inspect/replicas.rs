@@ -61,7 +61,8 @@ impl ReplicaRow {
 
 impl StoredRecord {
     pub(super) fn new(stored: &Stored, map: &ClusterMap) -> Self {
-        let (mut value, mut entries) = (None, None);
+        let mut value = None;
+        let mut entries = None;
         let holds = match &stored.contents {
             Contents::Collection(collection, _) => {
                 entries = Some(collection.len());

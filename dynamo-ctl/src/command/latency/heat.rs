@@ -60,9 +60,11 @@ pub(super) fn heat(history: &History, of: impl Fn(&Sample) -> &OperationSample, 
 /// Power-of-two row bounds that cover all latencies. The nodes' histogram buckets are finer, and never
 /// noticeably straddle two rows.
 fn rows(times: impl Iterator<Item = u32>) -> Vec<u32> {
-    let (mut shortest, mut longest) = (u32::MAX, 0);
+    let mut shortest = u32::MAX;
+    let mut longest = 0;
     for us in times {
-        (shortest, longest) = (shortest.min(us), longest.max(us));
+        shortest = shortest.min(us);
+        longest = longest.max(us);
     }
     if longest == 0 {
         return Vec::new();

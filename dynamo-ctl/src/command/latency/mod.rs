@@ -98,7 +98,8 @@ impl Subcommand for Latency {
         let from_ms = to_ms.saturating_sub(in_ms(self.since));
         let since = Since { resolution, start: Start::Time(from_ms) };
         let response = members.observer().memory_of_each(&census::each(&nodes, timeout), since).await;
-        let (mut silent, mut histories) = (Vec::new(), Vec::new());
+        let mut silent = Vec::new();
+        let mut histories = Vec::new();
         for (node, response) in nodes.into_iter().zip(response) {
             match response {
                 Ok(samples) => histories.push((node, samples)),

@@ -67,7 +67,9 @@ impl Subcommand for NodeConfig {
             join_all(nodes.iter().map(|node| fetch(&members, node, &Query::Configuration, app.timeout())))
                 .await;
         let is_answered = answers.iter().any(Result::is_ok);
-        let (mut reports, mut silent, mut lines) = (Vec::new(), Vec::new(), Vec::new());
+        let mut reports = Vec::new();
+        let mut silent = Vec::new();
+        let mut lines = Vec::new();
         for (NodeView { name, .. }, answer) in nodes.into_iter().zip(answers) {
             match answer {
                 Ok(report) => {

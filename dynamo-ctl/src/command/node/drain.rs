@@ -128,7 +128,8 @@ pub(super) async fn drain(
     node: &NodeView,
     limit: Duration,
 ) -> Result<bool, Stop> {
-    let (nodes, mut statuses) = (std::slice::from_ref(node), [NodeReport::default()]);
+    let nodes = std::slice::from_ref(node);
+    let mut statuses = [NodeReport::default()];
     for answer in members.command_each(app, nodes, &Command::Drain { drain: true }).await? {
         answer?;
     }
@@ -254,7 +255,8 @@ async fn responding(
     target: &Target,
 ) -> Result<(Vec<NodeView>, Vec<NodeReport>), Problem> {
     let ask = |node: &NodeView| {
-        let (observer, address) = (members.observer().clone(), node.address);
+        let observer = members.observer().clone();
+        let address = node.address;
         // A zone's nodes that are known to be down must not cost the whole timeout.
         let observer = if target.is_zone && is_unreachable(node) {
             observer.with_timeout(STATUS_TIMEOUT)
@@ -263,7 +265,8 @@ async fn responding(
         };
         async move { observer.fetch::<NodeReport>(address, &Query::Status).await }
     };
-    let (mut up, mut silent) = (Vec::new(), Vec::new());
+    let mut up = Vec::new();
+    let mut silent = Vec::new();
     for (node, answer) in target.nodes.iter().zip(join_all(target.nodes.iter().map(ask)).await) {
         match answer {
             Ok(status) => up.push((node.clone(), status)),

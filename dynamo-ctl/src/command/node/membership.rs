@@ -146,7 +146,8 @@ impl Subcommand for NodeReplace {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let (lost, newcomer) = (members.member(&self.node)?, members.newcomer(&self.by)?);
+        let lost = members.member(&self.node)?;
+        let newcomer = members.newcomer(&self.by)?;
         ensure_distinct(vec![lost, newcomer])?;
         let by = lookup::newcomer(&members.view.nodes, newcomer);
         let change = Change::Replace { node: lost.name.clone(), by };

@@ -40,7 +40,8 @@ impl Subcommand for NodeReload {
             .await
             .map_err(Problem::after_change)?;
         let applied = report.reload.unwrap_or_default().applied;
-        let (mut lines, mut pending_restart) = (vec![format!("reloaded {}", node.name)], Vec::new());
+        let mut lines = vec![format!("reloaded {}", node.name)];
+        let mut pending_restart = Vec::new();
         for setting in report.settings {
             if applied.contains(&setting.name) {
                 lines.push(format!("applied: {} = {}", setting.name, setting.value));

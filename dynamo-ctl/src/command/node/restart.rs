@@ -170,7 +170,8 @@ impl NodeRestart {
         rest: &[NodeView],
         limit: Duration,
     ) -> Result<NodeReport, Stop> {
-        let ((members, before), resume) = (check(app, node, rest, &[], limit).await?, self.command_for(rest));
+        let (members, before) = check(app, node, rest, &[], limit).await?;
+        let resume = self.command_for(rest);
         let name = &node.name;
         app.output.eprint(&[format!("restarting {name}")]);
         let stopped = async {
@@ -254,7 +255,8 @@ async fn check(
 ) -> Result<(Members, NodeReport), Stop> {
     let members = Members::find(app).await?;
     let refused = |cause: String| Problem::refused(format!("{} was not restarted", node.name)).because(cause);
-    let (statuses, mut own) = (members.statuses_of(app.timeout(), |_| true).await, None);
+    let statuses = members.statuses_of(app.timeout(), |_| true).await;
+    let mut own = None;
     for (member, (_, status)) in members.members().zip(statuses).filter(|(member, _)| !contains(down, member))
     {
         let status = status.map_err(|_| refused(format!("{} does not respond", member.name)))?;
@@ -281,8 +283,8 @@ async fn await_restart(
     boot: Option<Boot>,
     limit: Duration,
 ) -> Result<NodeReport, Problem> {
-    let (poller, stopping) =
-        (Poller::new(POLL_INTERVAL, Some(limit)), Poller::new(POLL_INTERVAL, Some(STOP_TIMEOUT)));
+    let poller = Poller::new(POLL_INTERVAL, Some(limit));
+    let stopping = Poller::new(POLL_INTERVAL, Some(STOP_TIMEOUT));
     loop {
         // A container may return at another address, so the members are found anew.
         let state = match Members::find_within(app, STATUS_TIMEOUT).await {

@@ -42,7 +42,9 @@ impl Subcommand for NodeShow {
         let members = Members::find(app).await?;
         let node = members.known(&self.node)?;
         let form = NodeForm::new(node, &members.view);
-        let (mut lines, next, name) = (lines(&form), next(&form, node, &members.view), Item::name(&form));
+        let mut lines = lines(&form);
+        let next = next(&form, node, &members.view);
+        let name = Item::name(&form);
         let mut detail = None;
         if node.status != Status::Left && app.check_may_monitor().is_ok() {
             match fetch(&members, node, &Query::Node, app.timeout().min(DETAIL_TIMEOUT)).await {

@@ -47,7 +47,8 @@ impl Subcommand for OpCancel {
                     )
             })?,
         };
-        let (id, stay) = (operation.id, operation.waiting + operation.joint);
+        let id = operation.id;
+        let stay = operation.waiting + operation.joint;
         let back = operation.handed_over + operation.settled;
         if operation.state.is_over() {
             return Err(Problem::new(

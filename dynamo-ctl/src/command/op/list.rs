@@ -19,7 +19,8 @@ impl Subcommand for OpList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let (view, report) = (&members.view, members.replication().await?);
+        let view = &members.view;
+        let report = members.replication().await?;
         let form = |operation| OperationForm::new(operation, view).with_replication(&report);
         let items: Vec<OperationForm> = view.operations.iter().map(form).collect();
         if items.is_empty() {

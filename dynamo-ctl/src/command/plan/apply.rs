@@ -33,7 +33,8 @@ impl Subcommand for PlanApply {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let plan = file::read(&self.file).await?.plan;
-        let (changes, id) = (file::changes(&plan)?, file::id(&plan)?);
+        let changes = file::changes(&plan)?;
+        let id = file::id(&plan)?;
         let members = Members::find(app).await?;
         file::check(&plan, &members.view)?;
         if is_staged(&staged(&members.view, &members.replication().await?), &changes)? {

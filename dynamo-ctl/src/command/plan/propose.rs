@@ -163,7 +163,8 @@ impl Item for Candidate {
         Column::new("BYTES", |row| cell(format_bytes(row.plan.plan.bytes))),
         Column::new("TIME", |row| or_dash(row.plan.plan.estimate_ms().map(format_duration))),
         Column::new("SKEW", |row| {
-            let (before, after) = (row.plan.plan.skew_before_permille, row.plan.plan.skew_after_permille);
+            let before = row.plan.plan.skew_before_permille;
+            let after = row.plan.plan.skew_after_permille;
             cell(percent(before.into())).becomes(&cell(percent(after.into())))
         }),
         Column::new("LIVE", |row| {

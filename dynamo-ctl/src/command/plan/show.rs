@@ -58,7 +58,8 @@ impl Subcommand for PlanShow {
         let notes = settings.and_then(|settings| {
             explain_estimate(&plan, members.view.limits.bytes_per_second, settings.background?)
         });
-        let (id, is_free) = (plan.plan.plan.clone().unwrap_or_default(), plan.plan.blockers.is_empty());
+        let id = plan.plan.plan.clone().unwrap_or_default();
+        let is_free = plan.plan.blockers.is_empty();
         print(&mut app.output, plan, None)?;
         notes.iter().flatten().for_each(|note| app.output.note(note));
         if is_free {
@@ -93,7 +94,8 @@ fn explain_estimate(
     bytes_per_second: u64,
     settings: BackgroundSettings,
 ) -> Option<Vec<String>> {
-    let (ms, bytes) = (plan.plan.estimate_ms()?, plan.items.iter().map(|share| share.bytes_in).max()?);
+    let ms = plan.plan.estimate_ms()?;
+    let bytes = plan.items.iter().map(|share| share.bytes_in).max()?;
     let rate = bytes.saturating_mul(1_000).checked_div(ms)?;
     if bytes_per_second > 0 && bytes.saturating_mul(1_000).div_ceil(bytes_per_second) >= ms {
         return Some(vec![describe(&Limit::TransferRate { bytes_per_second })]);

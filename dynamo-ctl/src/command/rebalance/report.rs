@@ -113,7 +113,8 @@ fn rows(rebalancing: &Rebalancing) -> Vec<LoadRow> {
         let figures =
             |node: &NodeLoad| (node.amount(load).saturating_add(seconds / 2) / seconds, node.permille(load));
         for (name, (before, after)) in names.iter().zip(outcome.before.iter().zip(&outcome.after)) {
-            let ((now, now_permille), (predicted, predicted_permille)) = (figures(before), figures(after));
+            let (now, now_permille) = figures(before);
+            let (predicted, predicted_permille) = figures(after);
             let node = name.to_string();
             rows.push(LoadRow {
                 load,
@@ -166,7 +167,8 @@ fn why_uneven(measure: Measure, is_limited: bool) -> String {
 
 /// A share that zones force above the node's weight looks like skew in `dynamo-top`, but not in the table.
 fn small_zone(rebalancing: &Rebalancing) -> Option<String> {
-    let (nodes, members) = (&rebalancing.nodes, &rebalancing.base.plan.shares);
+    let nodes = &rebalancing.nodes;
+    let members = &rebalancing.base.plan.shares;
     let shares: u64 = nodes.iter().map(|node| node.share).sum();
     let weights: u64 = members.iter().map(|member| u64::from(member.weight_after)).sum();
     let excess = nodes.iter().zip(members).map(|(node, member)| {

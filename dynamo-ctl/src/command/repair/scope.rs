@@ -93,7 +93,8 @@ mod tests {
 
     #[test]
     fn a_partition_selects_current_and_incoming_owners() {
-        let (nodes, ring) = (sample::view().nodes, sample::ring());
+        let nodes = sample::view().nodes;
+        let ring = sample::ring();
         let names = |partition: u32| -> Vec<String> {
             let owners = owners_among(nodes.clone(), PartitionId(partition), &ring, false).unwrap();
             owners.iter().map(|node| node.name.to_string()).collect()

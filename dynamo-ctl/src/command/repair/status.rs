@@ -35,7 +35,8 @@ impl Subcommand for RepairStatus {
         let mut nodes: Vec<_> = members.members().cloned().collect();
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
         let answers = members.observer().repair_of_each(&census::each(&nodes, timeout)).await;
-        let (mut items, mut silent) = (Vec::new(), Vec::new());
+        let mut items = Vec::new();
+        let mut silent = Vec::new();
         for (node, (_, answer)) in nodes.iter().zip(answers) {
             match answer {
                 Ok(status) => items.push(RepairForm::new(node, &status, &map)),

@@ -52,7 +52,8 @@ pub(super) async fn wait(
     app.if_interrupted = None;
     for watched in watch.nodes {
         if let Some(line) = lines.iter_mut().find(|line| line.id == watched.node.node) {
-            (line.outcome, line.task) = (watched.outcome, watched.task);
+            line.outcome = watched.outcome;
+            line.task = watched.task;
         }
     }
     Ok(result)
@@ -106,7 +107,8 @@ impl WatchedTask {
         let is_silent = !self.is_over() && silent > 2 * POLL_TIMEOUT;
         let counter = |read: fn(&Task) -> u64| self.task.as_ref().map_or(0, read);
         let number = |read: fn(&Task) -> u32| self.task.as_ref().map_or(0, read);
-        let (total, done) = (number(|task| task.total), number(|task| task.done));
+        let total = number(|task| task.total);
+        let done = number(|task| task.done);
         let of_nothing = if self.is_over() { 1000 } else { 0 };
         NodeReport {
             node: self.node.name.to_string(),
@@ -155,7 +157,8 @@ impl Watch {
     fn report(&mut self) -> TasksReport {
         let nodes: Vec<NodeReport> = self.nodes.iter().map(WatchedTask::report).collect();
         let sum = |read: fn(&NodeReport) -> u64| nodes.iter().map(read).sum::<u64>();
-        let (total, done) = (sum(|node| node.total.into()), sum(|node| node.done.into()));
+        let total = sum(|node| node.total.into());
+        let done = sum(|node| node.done.into());
         self.pace.note(in_ms(self.started.elapsed()), done);
         let is_over = self.is_over();
         TasksReport {

@@ -65,12 +65,14 @@ impl Subcommand for RingMove {
                 .with_hint(format!("partitions are numbered from 0 to {}", base.map.partitions.count() - 1))
                 .into());
         };
-        let (to, sites) = (members.member(&self.to)?.node, members.sites().await?);
+        let to = members.member(&self.to)?.node;
+        let sites = members.sites().await?;
         let primary = list.iter().find(|&&owner| sites.of(owner) == sites.of(to)).unwrap_or(primary);
         let from =
             self.from.as_ref().map_or(Ok(*primary), |name| members.member(name).map(|node| node.node))?;
         if let Some(site) = sites.of(from).filter(|&site| Some(site) != sites.of(to)) {
-            let (from, to) = (members.name_of(from), &self.to);
+            let from = members.name_of(from);
+            let to = &self.to;
             return Err(Problem::refused(format!(
                 "{from} is in zone {site}, and {to} is not; nothing was staged"
             ))

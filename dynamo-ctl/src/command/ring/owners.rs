@@ -31,7 +31,8 @@ impl Subcommand for RingOwners {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let members = Members::find(app).await?;
-        let (map, ring) = (members.map().await?, members.ring().await?);
+        let map = members.map().await?;
+        let ring = members.ring().await?;
         let mut document = self.document(&key, &map, &members.view, &ring)?;
         if app.output.format() == Format::Name {
             // `-o name` shows no roles, so list only the owners.

@@ -65,7 +65,8 @@ mod tests {
 
     #[test]
     fn an_older_ring_is_rebuilt_from_what_changed_since() {
-        let (view, ring) = (view(), ring());
+        let view = view();
+        let ring = ring();
         let nodes = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
         let now = at(&view, &ring, 3).unwrap();
         assert_eq!((&now[0], &now[1], &now[2]), (&nodes(&[1, 2, 4]), &nodes(&[1, 2, 4]), &nodes(&[1, 2, 3])));

@@ -52,7 +52,8 @@ fn print(
         .map(|node| ShareRow::new(node, view, ring))
         .collect();
     let moving = ring.partitions.iter().filter(|partition| partition.next.is_some()).count();
-    let (ring_version, total) = (ring.ring_version, ring.partitions.len());
+    let ring_version = ring.ring_version;
+    let total = ring.partitions.len();
     let moves = if moving == 0 { "no partitions".to_owned() } else { count(moving as u64, "partition") };
     let mut lines = vec![format!("ring version {ring_version}  {}  Q={total}  {moves} moving", view.quorum)];
     lines.extend(replication.lines());

@@ -95,7 +95,8 @@ impl Subcommand for Status {
         document.head.background = background;
         document.lines.extend(more.iter().map(|line| format!("! {line}")));
         document.head.notices.extend(more);
-        let (format, mut links) = (app.output.format(), Vec::new());
+        let format = app.output.format();
+        let mut links = Vec::new();
         if format.is_table() && app.output.shape == Shape::default() {
             document.items.sort_by(|one, other| one.zone.cmp(&other.zone));
             links = zones::links(&survey.topology, format == Format::Wide);
@@ -247,7 +248,8 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
             .map(|finding| finding.what.clone())
             .collect()
     };
-    let (findings, notices) = (words(true), words(false));
+    let findings = words(true);
+    let notices = words(false);
     let partitions = survey.snapshot.partitions_without(&survey.isolated, survey.snapshot.demand());
     let health = match partitions.iter().any(PartitionHealth::is_unavailable) {
         true => UNAVAILABLE,

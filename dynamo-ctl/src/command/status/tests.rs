@@ -64,14 +64,18 @@ pub(super) fn status(number: u64, uncompared: u32) -> NodeReport {
         serial: None,
         speaks: shared::wire::Protocol::NEWEST,
     };
-    (status.uptime_ms, status.partitions_owned, status.partitions_compared) = (61_000, 6, 6 - uncompared);
+    status.uptime_ms = 61_000;
+    status.partitions_owned = 6;
+    status.partitions_compared = 6 - uncompared;
     status.store = StoreStatus { records: 100 * number, hints: number, ..StoreStatus::default() };
     status
 }
 
 pub(super) fn peer(node: u64, liveness: Liveness, since_ms: u64) -> PeerLink {
     let mut peer = PeerLink::new(NodeId(node), format!("n{node}"));
-    (peer.liveness, peer.since_ms, peer.state_version) = (liveness, since_ms, Some(3));
+    peer.liveness = liveness;
+    peer.since_ms = since_ms;
+    peer.state_version = Some(3);
     peer
 }
 
@@ -109,7 +113,8 @@ fn result_of(
     ring: RingView,
 ) -> Document<StatusHead, StatusRow> {
     const NOW_MS: u64 = 1_795_348_800_000;
-    let (mut collector, nodes) = (Collector::default(), self::view().nodes);
+    let mut collector = Collector::default();
+    let nodes = self::view().nodes;
     let view = ClusterView { version: map().version, ..view.clone() };
     for report in [Report::Map(map().into()), Report::Cluster(view.clone().into()), Report::Ring(ring.into())]
     {

@@ -79,7 +79,9 @@ impl Subcommand for TokenIssue {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        let members = Members::find(app).await?;
+        let name = &self.token;
+        let dry_run = self.dry_run;
         let rate = self.rate.filter(|rate| rate.0.is_some());
         if rate.is_some() {
             rate::require_support(&members)?;
@@ -249,7 +251,9 @@ impl Subcommand for TokenRevoke {
         &["dynamo-ctl token revoke reports --dry-run", "dynamo-ctl token revoke reports --yes"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        let members = Members::find(app).await?;
+        let name = &self.token;
+        let dry_run = self.dry_run;
         require_token(&members, name).await?;
         if !dry_run {
             let effect = format!("revoke access for every application that uses {name}");

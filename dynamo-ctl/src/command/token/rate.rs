@@ -40,7 +40,9 @@ impl Subcommand for TokenSet {
         &["dynamo-ctl token set reports --rate 100", "dynamo-ctl token set reports --rate off"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        let members = Members::find(app).await?;
+        let name = &self.token;
+        let dry_run = self.dry_run;
         require_support(&members)?;
         super::require_token(&members, name).await?;
         if !dry_run {

@@ -171,7 +171,8 @@ impl Trace {
         precondition: Option<Precondition>,
         operation: Operation,
     ) -> Result<Traced, Problem> {
-        let (conditions, options) = (Vec::from_iter(precondition), condition::options(app));
+        let conditions = Vec::from_iter(precondition);
+        let options = condition::options(app);
         let trace =
             client.trace_apply(&self.place.bucket, key, conditions, vec![operation], &options).await?;
         Ok(Traced {
@@ -188,7 +189,8 @@ impl Trace {
 
     /// Updates a counter, set or map, unless it is a dry run.
     async fn update(&self, app: &mut App, key: &Key) -> Result<Option<(Client, Traced)>, Stop> {
-        let (bucket, mut operations) = (&self.place.bucket, self.operations.to_operations());
+        let bucket = &self.place.bucket;
+        let mut operations = self.operations.to_operations();
         let client = app.client_for_writes(self.dry_run).await?;
         let quorum =
             WriteArgs { w: self.w, strictness: self.strictness.clone(), durability: self.durability };

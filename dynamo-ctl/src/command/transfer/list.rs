@@ -36,7 +36,8 @@ impl Subcommand for TransferList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let (mut transfers, mut silent) = (Vec::new(), Vec::new());
+        let mut transfers = Vec::new();
+        let mut silent = Vec::new();
         for (address, answer) in members.transfers_of(QUERY_TIMEOUT, |_| true).await {
             match answer {
                 Ok(answer) => transfers.extend(answer),
@@ -80,7 +81,9 @@ fn print(
     let whole = Document { kind: "transfers", head, lines, items };
     if output.format() == Format::Table {
         output.set_condition_input(&whole)?;
-        let (head, items, lines) = ((), by_pair(&whole.items), whole.lines);
+        let head = ();
+        let items = by_pair(&whole.items);
+        let lines = whole.lines;
         output.document(&Document { kind: "transfers", head, lines, items })?;
     } else {
         output.document(&whole)?;
@@ -207,7 +210,8 @@ fn by_pair(transfers: &[TransferRow]) -> Vec<PairRow> {
     for transfer in transfers {
         let (source, target) = transfer.ends();
         let pair = pairs.entry((source.clone(), target.clone())).or_default();
-        (pair.source, pair.target) = (source, target);
+        pair.source = source;
+        pair.target = target;
         pair.partitions += 1;
         pair.bytes += transfer.bytes;
         pair.bytes_expected += transfer.bytes_expected;

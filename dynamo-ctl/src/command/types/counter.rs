@@ -148,7 +148,8 @@ impl Subcommand for CounterCompact {
         &["dynamo-ctl counter compact -b shop visits --dry-run", "dynamo-ctl counter compact -b shop visits"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (bucket, key) = (&self.place.bucket, self.place.key(&self.key)?);
+        let bucket = &self.place.bucket;
+        let key = self.place.key(&self.key)?;
         let client = app.client_for_writes(self.dry_run).await?;
         let inspection = client.inspect(bucket, &key, Some(app.timeout())).await?;
         if !self.force {
@@ -160,7 +161,8 @@ impl Subcommand for CounterCompact {
         }
         check_type(&merged.contents, DataType::String).map_err(|error| of_operation(bucket, &key, error))?;
         let totals = merged.entries.iter().filter(|entry| matches!(entry.element, Element::Total(_)));
-        let (totals, value) = (totals.count() as u64, digits(&merged.contents));
+        let totals = totals.count() as u64;
+        let value = digits(&merged.contents);
         if totals > 0 && !self.dry_run {
             self.compact(app, &client, &key).await?;
         }
@@ -187,7 +189,8 @@ impl CounterCompact {
         let bucket = &self.place.bucket;
         if !self.force {
             // Read repair spreads increments that only one owner has.
-            let (r, timeout) = (Some(client.map().quorum.n()), Some(app.timeout()));
+            let r = Some(client.map().quorum.n());
+            let timeout = Some(app.timeout());
             client.get_any(bucket, key, &GetOptions { r, strict: Some(true), timeout }).await?;
         }
         // Any rewrite makes the sum a plain value. The condition keeps a deleted key from being created.
@@ -214,7 +217,8 @@ async fn check_nothing_is_pending(
         Ok(_) => Some(format!("{} holds a hint or an old copy of the key", map.name_of(replica.node))),
     });
     // A read of "all N" would cover only some owners of a longer list.
-    let (n, owners) = (map.quorum.n(), inspection.replicas.iter().filter(|replica| replica.is_owner).count());
+    let n = map.quorum.n();
+    let owners = inspection.replicas.iter().filter(|replica| replica.is_owner).count();
     if u8::try_from(owners).is_ok_and(|owners| map.quorum.scale(n, owners) < owners) {
         let has_sites = app.client().await.is_ok_and(|client| client.site().is_some());
         let why = if has_sites {

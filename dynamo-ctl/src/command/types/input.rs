@@ -37,7 +37,8 @@ impl Input {
             }
             None => arguments.iter().map(|argument| self.lines.decode(argument.as_bytes())).collect(),
         };
-        let (mut names, mut seen) = (names.map_err(invalid)?, std::collections::BTreeSet::new());
+        let mut names = names.map_err(invalid)?;
+        let mut seen = std::collections::BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
         Ok(names)
     }

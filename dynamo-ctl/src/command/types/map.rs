@@ -111,7 +111,8 @@ impl Subcommand for MapGet {
         let found = self.source.read(app, DataType::Map).await?;
         found.must_exist()?;
         let Some((_, Some(value))) = found.entries().find(|(name, _)| **name == field) else {
-            let (key, field) = (preview(found.name.as_bytes(), 80), preview(field.as_bytes(), 40));
+            let key = preview(found.name.as_bytes(), 80);
+            let field = preview(field.as_bytes(), 40);
             return Err(Problem::new(
                 Exit::NotFound,
                 "no-such-field",
@@ -124,8 +125,8 @@ impl Subcommand for MapGet {
             return print_value(&mut app.output, &self.encoding.encode(value.as_bytes()), self.raw);
         }
         let text = |bytes| Text::new(bytes, self.encoding, &app.output);
-        let (row, text) =
-            (FieldRow { field: text(&field), value: Some(text(value)) }, text(value).cell().text);
+        let row = FieldRow { field: text(&field), value: Some(text(value)) };
+        let text = text(value).cell().text;
         app.output.summary("map-field", FieldValue { found: &found, row }, vec![text.clone()], &text)?;
         Ok(Exit::Ok)
     }

@@ -40,7 +40,8 @@ pub(super) struct TypedRead {
 impl Source {
     /// Fails if the key has another type. A counter is a [`DataType::String`].
     pub(super) async fn read(&self, app: &mut App, wanted: DataType) -> Result<TypedRead, Stop> {
-        let (bucket, key) = (&self.place.bucket, self.place.key(&self.key)?);
+        let bucket = &self.place.bucket;
+        let key = self.place.key(&self.key)?;
         let got = app.client().await?.get_any(bucket, &key, &self.read.options(app)).await?;
         crate::data::types::totals::warn_of_read(&mut app.output, bucket, &key, &got);
         let contents = Contents::of(&got.siblings);
@@ -97,7 +98,8 @@ impl TypedRead {
     /// Prints the number of members or fields.
     pub(super) fn print_count(&self, output: &mut Output) -> Result<Exit, Stop> {
         let count = self.collection().map_or(0, Collection::len);
-        let (bytes, text) = (self.collection().map_or(0, Collection::bytes), count.to_string());
+        let bytes = self.collection().map_or(0, Collection::bytes);
+        let text = count.to_string();
         output.summary("count", Counted { found: self, count, bytes }, vec![text.clone()], &text)?;
         Ok(Exit::Ok)
     }

@@ -65,12 +65,14 @@ impl Target {
     }
 
     pub(super) async fn update(&self, app: &mut App, key: &Key, operation: Operation) -> Result<Exit, Stop> {
-        let (client, bucket) = (app.client_for_writes(self.dry_run).await?, &self.place.bucket);
+        let client = app.client_for_writes(self.dry_run).await?;
+        let bucket = &self.place.bucket;
         let options = options(app, self.r, &self.write);
         if self.dry_run {
             return dry_run(app, &client, bucket, key, &[operation], &options).await;
         }
-        let (data_type, is_removal) = (type_of(&operation), operation.is_removal());
+        let data_type = type_of(&operation);
+        let is_removal = operation.is_removal();
         if is_removal {
             announce_key(&mut app.output, &client.map().name, "remove entries of", bucket, key);
         }
@@ -82,7 +84,8 @@ impl Target {
         let Some(&Ok(Reply::Integer(number))) = updated.results.first() else {
             return Err(unexpected_response().after_change().into());
         };
-        let (entries, name) = (count(number.unsigned_abs(), noun(data_type)), preview(key.as_bytes(), 80));
+        let entries = count(number.unsigned_abs(), noun(data_type));
+        let name = preview(key.as_bytes(), 80);
         let (result, line) = match data_type {
             DataType::Counter => (Outcome::Value(number.to_string()), number.to_string()),
             _ if is_removal => (Outcome::Removed(number), format!("removed {entries} from `{name}`")),

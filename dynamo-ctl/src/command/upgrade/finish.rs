@@ -29,7 +29,8 @@ impl Subcommand for UpgradeFinish {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let running = releases(app, &members).await;
-        let (before, newest) = (members.view.protocol, newest(&running));
+        let before = members.view.protocol;
+        let newest = newest(&running);
         let Some(after) = common_protocol(&running).filter(|spoken| *spoken == newest) else {
             let blockers = behind(&running, newest).join("; ");
             return Err(Problem::new(

@@ -21,7 +21,8 @@ impl Subcommand for UpgradeShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let running = releases(app, &members).await;
-        let (protocol, newest) = (members.view.protocol, newest(&running));
+        let protocol = members.view.protocol;
+        let newest = newest(&running);
         let waits_for = behind(&running, newest);
         let next = match (protocol < newest, waits_for.is_empty()) {
             (false, true) => "nothing: no upgrade is in progress",
@@ -108,7 +109,8 @@ mod tests {
             fake.view.nodes.truncate(2);
             fake.queries = Box::new(|number, query| {
                 let mut whoami = whoami(number as u64 + 1);
-                (whoami.program, whoami.speaks) = (format!("0.{}.0", 9 + number), Protocol::NEWEST);
+                whoami.program = format!("0.{}.0", 9 + number);
+                whoami.speaks = Protocol::NEWEST;
                 matches!(query, Query::Whoami).then_some(Ok(Report::Whoami(whoami)))
             });
         });

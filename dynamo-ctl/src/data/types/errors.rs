@@ -16,7 +16,8 @@ pub(crate) fn check(bucket: &Name, key: &Key, updated: &Updated) -> Result<(), P
 
 /// The problem for an operation that changed nothing.
 pub(crate) fn of_operation(bucket: &Name, key: &Key, error: OperationError) -> Problem {
-    let (key, code) = (preview(key.as_bytes(), 80), error.code());
+    let key = preview(key.as_bytes(), 80);
+    let code = error.code();
     match error {
         OperationError::WrongType(held) => {
             let command = match held {

@@ -142,7 +142,8 @@ fn has_mark(text: &[u8]) -> bool {
 
 /// Pairs up alternating fields and values.
 pub(crate) fn pairs(items: Vec<Value>) -> Result<Vec<(Value, Value)>, String> {
-    let (mut items, mut pairs) = (items.into_iter(), Vec::new());
+    let mut items = items.into_iter();
+    let mut pairs = Vec::new();
     while let Some(field) = items.next() {
         let missing = || format!("field `{}` has no value", preview(field.as_bytes(), 40));
         let value = items.next().ok_or_else(missing)?;
@@ -191,12 +192,14 @@ mod tests {
                 let pieces = bytes[1..].iter().take(usize::from(bytes[0] % 4));
                 Value::from(pieces.map(|byte| PIECES[usize::from(byte % 8)]).collect::<String>())
             };
-            let (name, value) = (text(&random[..4]), (random[8] < 128).then(|| text(&random[4..8])));
+            let name = text(&random[..4]);
+            let value = (random[8] < 128).then(|| text(&random[4..8]));
             let encoding =
                 [KeyEncoding::Utf8, KeyEncoding::Hex, KeyEncoding::Base64][usize::from(random[9] % 3)];
             let lines = Lines { null: random[10] < 128, encoding };
             let (mut output, out, _) = captured(None, false);
-            let (result, text) = (lines.print(&mut output, [(&name, value.as_ref())]), out.text());
+            let result = lines.print(&mut output, [(&name, value.as_ref())]);
+            let text = out.text();
             assert_eq!(result.is_err(), text.is_empty(), "seed {seed}");
             if result.is_ok() {
                 printed += 1;

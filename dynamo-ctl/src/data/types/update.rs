@@ -38,8 +38,10 @@ struct WouldUpdate {
 
 pub(crate) fn options(app: &App, r: Option<u8>, write: &WriteArgs) -> ConvergentOptions {
     let mut options = ConvergentOptions::default().with_timeout(app.timeout());
-    (options.r, options.w) = (r, write.w);
-    (options.strict, options.durability) = (write.strictness.wanted(), write.durability);
+    options.r = r;
+    options.w = write.w;
+    options.strict = write.strictness.wanted();
+    options.durability = write.durability;
     options
 }
 

@@ -12,7 +12,8 @@ use serde_json::Value;
 
 /// Writes to every replica, and reads from every one.
 fn check_read_write(hosts: &FakeHosts, step: &Step, number: usize) {
-    let (value, what) = (number.to_string(), format!("after {}$ {}", step.machine, step.command));
+    let value = number.to_string();
+    let what = format!("after {}$ {}", step.machine, step.command);
     let put = hosts.lab.ctl(&["put", "--update", "steps", &value, "--w", "3"]);
     assert_eq!(put.code, 0, "{what}: {}", put.stderr);
     let read = hosts.lab.ctl(&["get", "steps", "--r", "3"]);

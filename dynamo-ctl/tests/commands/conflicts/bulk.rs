@@ -21,7 +21,8 @@ fn carts(count: usize) -> Contents {
 
 #[test]
 fn the_prompt_shows_results_that_are_computed_once() {
-    let (lab, contents) = (Lab::new(), carts(5));
+    let lab = Lab::new();
+    let contents = carts(5);
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
     import(&lab, "carts", &contents);
     let line = "rm -f runs; seq -f k%g 0 4 | dynamo-ctl conflict resolve -b carts --from - --save saved \
@@ -76,7 +77,8 @@ fn the_prompt_the_dry_run_and_the_summary_count_deletions_and_expiries() {
 
 #[test]
 fn an_interrupted_wrong_merge_is_undone_and_later_writes_survive() {
-    let (lab, mut expected) = (Lab::new(), carts(10_000));
+    let lab = Lab::new();
+    let mut expected = carts(10_000);
     let mut cluster = lab.dev(&["--partitions", "16"]);
     cluster.kill9(3);
     import(&lab, "carts", &expected);
@@ -154,7 +156,8 @@ fn an_undo_keeps_the_cause_although_a_node_is_down() {
 
 #[test]
 fn a_key_is_replaced_only_if_its_siblings_were_saved() {
-    let (lab, contents) = (Lab::new(), carts(50));
+    let lab = Lab::new();
+    let contents = carts(50);
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
     import(&lab, "default", &contents);
     ctl(

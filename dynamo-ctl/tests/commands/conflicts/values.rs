@@ -47,7 +47,8 @@ fn assert_same_items(lab: &Lab, pairs: &[[String; 2]]) {
 
 #[test]
 fn values_are_piped_unchanged_and_shown_with_their_difference() {
-    let (lab, (conflicts, contents)) = (Lab::new(), generate(40));
+    let lab = Lab::new();
+    let (conflicts, contents) = generate(40);
     let _cluster = one_node(&lab);
     ctl(&lab, 0, "bucket set copy && dynamo-ctl bucket set piped");
     import(&lab, "default", &contents);
@@ -80,7 +81,8 @@ fn values_are_piped_unchanged_and_shown_with_their_difference() {
 
 #[test]
 fn built_in_strategies_keep_the_bytes() {
-    let (lab, (conflicts, contents)) = (Lab::new(), generate(300));
+    let lab = Lab::new();
+    let (conflicts, contents) = generate(300);
     let _cluster = one_node(&lab);
     let union = resolve(&lab, "union", &contents, "--union", 3);
     let newest = resolve(&lab, "newest", &contents, "--newest", 0);
@@ -100,7 +102,8 @@ fn built_in_strategies_keep_the_bytes() {
 
 #[test]
 fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
-    let (lab, (conflicts, contents)) = (Lab::new(), generate(150));
+    let lab = Lab::new();
+    let (conflicts, contents) = generate(150);
     lab.require("type jq python3");
     let _cluster = one_node(&lab);
     let help = lab.bash("COLUMNS=300 dynamo-ctl conflict resolve --help").expect_code(0);
@@ -111,7 +114,8 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
     let found = [examples(help.text()), examples(GUIDES)];
     assert!(found.iter().all(|examples| !examples.is_empty()), "{found:?}");
     for (number, example) in found.iter().flatten().collect::<BTreeSet<_>>().into_iter().enumerate() {
-        let (resolved, mut pairs) = (resolve(&lab, &format!("b{number}"), &contents, example, 3), Vec::new());
+        let resolved = resolve(&lab, &format!("b{number}"), &contents, example, 3);
+        let mut pairs = Vec::new();
         for (key, Conflict { siblings, items, is_ordinary }) in &conflicts {
             match (&resolved[key][..], items) {
                 ([merged], Some(items)) => {

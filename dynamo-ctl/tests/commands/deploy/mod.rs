@@ -33,9 +33,11 @@ fn load(hosts: &FakeHosts, stop: &AtomicBool) -> usize {
     let profiles = Profiles::load(Some(&hosts.lab.config_home().join("dynamo/config.toml"))).unwrap();
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let client = Client::connect(&profiles.get(&"first".parse().unwrap()).unwrap()).await.unwrap();
-        let (bucket, mut written) = ("default".parse().unwrap(), 0);
+        let bucket = "default".parse().unwrap();
+        let mut written = 0;
         while !stop.load(Relaxed) {
-            let (key, value) = (Key::new(format!("load:{written}")).unwrap(), Value::from("kept"));
+            let key = Key::new(format!("load:{written}")).unwrap();
+            let value = Value::from("kept");
             client.put(&bucket, &key, value.clone(), &PutOptions::default()).await.unwrap();
             let got = client.get(&bucket, &key, &GetOptions::default()).await.unwrap();
             assert_eq!(got.siblings.first().and_then(|sibling| sibling.value.clone()), Some(value));
@@ -64,9 +66,11 @@ fn a_cluster_is_set_up_twice_maintained_under_load_and_restored_from_s3() {
     page.iter().for_each(|step| hosts.follow(step));
     assert_eq!(processes(&hosts), first, "repeating the page replaced a certificate or restarted a node");
 
-    let (stop, mut shapes) = (AtomicBool::new(false), ShapeRegistry::open());
+    let stop = AtomicBool::new(false);
+    let mut shapes = ShapeRegistry::open();
     let written = thread::scope(|scope| {
-        let (writer, stopping) = (scope.spawn(|| load(&hosts, &stop)), Stop(&stop));
+        let writer = scope.spawn(|| load(&hosts, &stop));
+        let stopping = Stop(&stop);
         shapes.record_document(
             "cert renew --nodes",
             &hosts.admin(0, "dynamo-ctl cert renew --nodes --dir authority -o json"),

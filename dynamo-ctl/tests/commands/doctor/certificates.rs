@@ -47,7 +47,8 @@ fn renew_long_ago(fixture: &Fixture, arguments: &str, days_left: i64) {
 
 /// Certificates close to expiry: first a node's, then the profile's.
 fn certificates(fixture: &mut Fixture) {
-    let (authority, node) = (fixture.authority(), fixture.cluster.node(2));
+    let authority = fixture.authority();
+    let node = fixture.cluster.node(2);
     copy_dir(&authority, &fixture.lab.path().join("authority"));
     let issued = fixture.lab.path().join("node-2");
     fs::create_dir(&issued).unwrap();
@@ -79,7 +80,8 @@ fn certificates(fixture: &mut Fixture) {
 
 /// Gives node-3 a private copy of `ca.pem`, so that it misses the CA rotation.
 fn pin_old_ca(fixture: &mut Fixture) {
-    let (shared, own) = (fixture.authority().join("ca.pem"), fixture.cluster.node(3).join("ca.pem"));
+    let shared = fixture.authority().join("ca.pem");
+    let own = fixture.cluster.node(3).join("ca.pem");
     fs::copy(&shared, &own).unwrap();
     fixture.cluster.reconfigure(3, shared.to_str().unwrap(), own.to_str().unwrap());
     fixture.await_healthy();

@@ -70,7 +70,8 @@ fn token(fixture: &Fixture, name: &str) -> String {
 #[ignore = "long suite"]
 fn application_faults_are_named_first() {
     let mut fixture = Fixture::for_incidents("");
-    let (shop, old) = (token(&fixture, "shop"), token(&fixture, "old"));
+    let shop = token(&fixture, "shop");
+    let old = token(&fixture, "old");
     let client = "token:shop at 127.0.0.1 (http)";
 
     fixture.expect(0, "put cart milk");

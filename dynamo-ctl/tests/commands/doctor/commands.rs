@@ -14,7 +14,8 @@ static CTL: LazyLock<clap::Command> = LazyLock::new(dynamo_ctl::cli::command);
 
 /// The subcommand that `line` starts with, such as `node join`, if it changes something.
 pub(super) fn change(line: &str) -> Option<String> {
-    let (mut command, mut path) = (&*CTL, Vec::new());
+    let mut command = &*CTL;
+    let mut path = Vec::new();
     let mut words = line.trim_start_matches("dynamo-ctl ").split_whitespace();
     while command.has_subcommands() {
         command = command.find_subcommand(words.next()?)?;

@@ -72,7 +72,8 @@ fn lose(fixture: &mut Fixture, n: usize) -> [Finding; 2] {
 
 /// Starts a stopped node under its old name, with a certificate issued as for a new node.
 fn reinstall(fixture: &mut Fixture, n: usize) {
-    let (name, file) = (format!("node-{n}"), fixture.cluster.node(n).join("node.toml"));
+    let name = format!("node-{n}");
+    let file = fixture.cluster.node(n).join("node.toml");
     let config = fs::read_to_string(&file).unwrap();
     fs::write(&file, format!("seeds = [\"{}\"]", fixture.cluster.addresses()[0])).unwrap();
     append(&file, &config);

@@ -74,7 +74,8 @@ impl RingChange {
 
     /// Waits until the operation names all these nodes and a command. Starts the replacements that it asks for.
     pub(crate) fn advice(&mut self, dead: &[usize]) -> String {
-        let (mut advice, mut is_replaced) = (String::new(), false);
+        let mut advice = String::new();
+        let mut is_replaced = false;
         let is_complete = await_until(TIMEOUT, || {
             self.lab.ctl(&["op", "list", "--jq", ".items[0].stalled"]).text().trim().clone_into(&mut advice);
             let down = advice.split(" down").next().unwrap();

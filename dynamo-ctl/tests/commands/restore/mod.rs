@@ -158,7 +158,8 @@ fn intact_parts_of_a_corrupt_backup_are_restored() {
 
 #[test]
 fn restore_does_not_guess_between_series() {
-    let (old, new) = (Lab::new(), Lab::new());
+    let old = Lab::new();
+    let new = Lab::new();
     let cluster = old.dev(&["--partitions", "16"]);
     run(&old, &["put k v", "bucket set carts --create"]);
     let full = ctl(&old, 0, "backup create b -o name").text().trim().to_owned();

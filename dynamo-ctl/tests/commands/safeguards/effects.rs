@@ -14,10 +14,8 @@ fn settings_name_the_requests_that_will_fail() {
         let notes = || ctl(&lab, 0, line).stderr;
         assert!(await_until(TIMEOUT, || notes().contains(note)), "{line}: {}", notes());
     };
-    let (over, fragile) = (
-        "400 keys, which is over the new quota",
-        "writes will fail in 8 of 8 partitions if one node is lost",
-    );
+    let over = "400 keys, which is over the new quota";
+    let fragile = "writes will fail in 8 of 8 partitions if one node is lost";
     await_note("bucket set default --quota-keys 100 -n", over);
     await_note("bucket set default --quota-keys 900 -n", "within the new quota");
     await_note("cluster set --w 3 -n", fragile);
@@ -65,7 +63,8 @@ fn a_site_that_is_cut_off_does_not_count_as_empty() {
 
 #[test]
 fn a_terminal_is_asked_before_a_foreign_backup_joins_other_keys() {
-    let (other, lab) = (Lab::new(), Lab::new());
+    let other = Lab::new();
+    let lab = Lab::new();
     let _clusters = [&other, &lab].map(|lab| lab.dev(&["--nodes", "1", "--partitions", "8"]));
     ctl(&other, 0, "put foreign x && dynamo-ctl backup create backups");
     ctl(&lab, 0, "put own x && dynamo-ctl bucket set empty");

@@ -128,7 +128,8 @@ impl Check {
     }
 
     fn unconfirmed_lines_change_nothing(&self) {
-        let (commands, before) = (commands(), self.state());
+        let commands = commands();
+        let before = self.state();
         for row @ (name, arguments, guard) in CHANGES {
             let line = format!("{name} {arguments}");
             if commands[*name] {
@@ -162,7 +163,8 @@ impl Check {
             if row.0 == "plan clear" {
                 self.hosts.admin(0, "dynamo-ctl node weight node-a 3");
             }
-            let (line, output) = (confirmed(row), self.run(&confirmed(row)));
+            let line = confirmed(row);
+            let output = self.run(&confirmed(row));
             self.require(
                 output.code == 0 && output.stderr.contains(ANNOUNCEMENT),
                 "no announcement",

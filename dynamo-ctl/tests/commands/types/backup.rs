@@ -30,7 +30,8 @@ fn restore_keeps_later_changes_by_default_and_is_idempotent() {
     shop.fill("exact");
     back_up(&shop);
     for bucket in ["shop", "exact"] {
-        let (from, expires_ms) = (format!("backups -b {bucket}"), shop.expires_ms(bucket, "cart"));
+        let from = format!("backups -b {bucket}");
+        let expires_ms = shop.expires_ms(bucket, "cart");
         assert_eq!(restore(&shop, &from), [0, 4, 0, 0]);
         shop.ok(&format!("counter add -b {bucket} visits 100"));
         shop.ok(&format!("set add -b {bucket} cart tea --ttl none"));

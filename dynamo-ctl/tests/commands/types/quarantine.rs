@@ -23,7 +23,8 @@ fn quarantined_keys_are_listed_and_restored_by_type() {
     for key in ["visits", "cart", "user", "binary"] {
         shop.await_current(key);
     }
-    let (data, copied) = (shop.cluster.node(1).join("data"), shop.lab.path().join("copy"));
+    let data = shop.cluster.node(1).join("data");
+    let copied = shop.lab.path().join("copy");
     shop.cluster.kill9(1);
     copy(&data, &copied);
     shop.cluster.restart(1);

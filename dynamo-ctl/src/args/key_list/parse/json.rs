@@ -99,8 +99,14 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Collected, A::Error> {
         let before = self.keys.len();
-        let (mut key, mut bare, mut items, mut bucket, mut key_bytes) = (None, None, None, None, None);
-        let (mut kind, mut schema, mut fields) = (serde_json::Value::Null, None, 0_u64);
+        let mut key = None;
+        let mut bare = None;
+        let mut items = None;
+        let mut bucket = None;
+        let mut key_bytes = None;
+        let mut kind = serde_json::Value::Null;
+        let mut schema = None;
+        let mut fields = 0_u64;
         while let Some(field) = object.next_key::<String>()? {
             fields += 1;
             match field.as_str() {

@@ -32,11 +32,13 @@ pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
     }
     let [key, bucket, key_bytes, kind, schema] = ["key", "bucket", "key_bytes", "kind", "schema"]
         .map(|wanted| header.iter().position(|name| name == wanted));
-    let (mut list, mut last_start) = (List::default(), 0);
+    let mut list = List::default();
+    let mut last_start = 0;
     for record in ReaderBuilder::new().delimiter(delimiter).from_reader(input).byte_records() {
         let record = record.map_err(|error| error.to_string())?;
         let (line, start) = record.position().map_or((0, 0), |position| (position.line(), position.byte()));
-        (list.unterminated, last_start) = (None, start);
+        list.unterminated = None;
+        last_start = start;
         let cell = |column: Option<usize>| record.get(column?);
         let Some(written) = cell(key).filter(|cell| !cell.is_empty()) else { continue };
         // Concatenated files repeat their header. In a single column, that may as well be a key.

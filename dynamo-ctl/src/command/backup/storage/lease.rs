@@ -116,10 +116,8 @@ pub(super) fn owner(unique: u64) -> String {
 
 /// Identifies the processes whose ids mean the same as ours.
 fn machine() -> Option<String> {
-    let (boot, namespace) = (
-        std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?,
-        std::fs::read_link("/proc/self/ns/pid").ok()?,
-    );
+    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let namespace = std::fs::read_link("/proc/self/ns/pid").ok()?;
     Some(
         blake3::hash(format!("{boot}{}", namespace.display()).as_bytes()).to_hex().chars().take(16).collect(),
     )
@@ -152,8 +150,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_paused_writer_has_stopped_for_good_when_another_takes_over() {
-        let (store, expiry): (Arc<dyn ObjectStore>, _) =
-            (Arc::new(InMemory::new()), Duration::from_millis(20));
+        let store: Arc<dyn ObjectStore> = Arc::new(InMemory::new());
+        let expiry = Duration::from_millis(20);
         let paused = Lease::acquire(Arc::clone(&store), "elsewhere-1-1", expiry).await.unwrap().unwrap();
         while Lease::acquire(Arc::clone(&store), "here-2-2", expiry).await.unwrap().is_none() {
             tokio::time::sleep(expiry).await;

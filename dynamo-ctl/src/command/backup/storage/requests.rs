@@ -75,7 +75,8 @@ impl Requests {
     where
         F: Future<Output = io::Result<T>> + Send + 'static,
     {
-        let (server, mut stopped) = (Arc::clone(&self.server), self.stopped.subscribe());
+        let server = Arc::clone(&self.server);
+        let mut stopped = self.stopped.subscribe();
         let result = self.wait(async move {
             let stop = async { stopped.wait_for(Option::is_some).await.ok()?.clone() };
             tokio::select! {
@@ -104,7 +105,8 @@ impl Requests {
 
 impl Server {
     async fn repeat<T, F: Future<Output = io::Result<T>>>(&self, attempt: impl Fn() -> F) -> io::Result<T> {
-        let (began, mut failing_since) = (Instant::now(), None);
+        let began = Instant::now();
+        let mut failing_since = None;
         loop {
             let error = match attempt().await {
                 Ok(value) => {

@@ -78,7 +78,8 @@ impl S3 {
     where
         F: Future<Output = io::Result<T>> + Send + 'static,
     {
-        let (store, path) = (Arc::clone(&self.store), ObjectPath::from(name));
+        let store = Arc::clone(&self.store);
+        let path = ObjectPath::from(name);
         self.requests.run(move || request.clone()(Arc::clone(&store), path.clone()))
     }
 
@@ -185,10 +186,8 @@ impl Storage for S3 {
         let contents = Arc::new(contents.file);
         self.run_on_bucket(name, |store, path| async move {
             contents.as_ref().rewind()?;
-            let (mut file, mut upload) = (
-                tokio::fs::File::from_std(contents.try_clone()?),
-                BufWriter::with_capacity(store, path, PART_BYTES).with_max_concurrency(2),
-            );
+            let mut file = tokio::fs::File::from_std(contents.try_clone()?);
+            let mut upload = BufWriter::with_capacity(store, path, PART_BYTES).with_max_concurrency(2);
             loop {
                 let mut part = Vec::new();
                 let sent = match (&mut file).take(PART_BYTES as u64).read_to_end(&mut part).await {

@@ -24,7 +24,8 @@ pub(super) fn profile(dir: &Path) -> Result<Profile, Problem> {
 /// A new profile becomes the current one, unless that would redirect commands that are meant for a real cluster.
 pub(super) fn save_profile(app: &mut App, name: &Name, profile: Profile) -> Result<(), Problem> {
     let mut profiles = app.profiles()?;
-    let (is_new, before) = (profiles.get(name).is_err(), profiles.current().cloned());
+    let is_new = profiles.get(name).is_err();
+    let before = profiles.current().cloned();
     profiles.set(name.clone(), profile);
     if is_new && before.as_ref().is_none_or(|before| before.as_str() == "dev") {
         profiles.set_current(name.clone())?;

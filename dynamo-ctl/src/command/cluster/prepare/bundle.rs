@@ -57,7 +57,8 @@ impl Bundling<'_> {
         issuer: &mut Issuer<'_>,
         base: &Path,
     ) -> Result<Bundle, Problem> {
-        let (old, id) = (read(base, self.name), self.id);
+        let old = read(base, self.name);
+        let id = self.id;
         let mut names = self.file.gateway_names();
         names.extend(certificate_name(self.node.host()));
         let names = Vec::from_iter(names);
@@ -77,7 +78,8 @@ impl Bundling<'_> {
                 issuer.issue(output, &Subject::Node { node: id, name: self.name.clone() }, &names).await?;
             (issued.certificate_pem, issued.key_pem)
         };
-        let ([http_port, redis_port], address) = (self.file.ports(self.node), self.node.address.clone());
+        let [http_port, redis_port] = self.file.ports(self.node);
+        let address = self.node.address.clone();
         let seeds = self.seeds(old.as_ref());
         let contents = NodeBundle {
             address,

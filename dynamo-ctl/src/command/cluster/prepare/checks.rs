@@ -21,7 +21,8 @@ pub(super) fn local_files(
     profile: Option<&Profile>,
     ca: Option<&str>,
 ) -> Result<(), Problem> {
-    let (name, cluster) = (&file.name, ca.map(describe).transpose()?.map(|(cluster, _)| cluster));
+    let name = &file.name;
+    let cluster = ca.map(describe).transpose()?.map(|(cluster, _)| cluster);
     let is_ours = |pem: &str| cluster.is_some() && cluster_of(pem) == cluster;
     let has_our_ca = |profile: &Profile| {
         (cluster.is_some() && !profile.ca.exists())

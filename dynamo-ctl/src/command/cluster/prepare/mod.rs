@@ -60,7 +60,8 @@ impl Subcommand for ClusterPrepare {
         let base = self.file.parent().unwrap_or(Path::new(""));
         let dir = self.dir.clone().unwrap_or_else(|| base.join("authority"));
         let existing = app.profiles()?.get(&file.name).ok();
-        let (ca_file, timeout) = (ca_paths(&dir).0, app.global.timeout.unwrap_or(STATUS_TIMEOUT));
+        let ca_file = ca_paths(&dir).0;
+        let timeout = app.global.timeout.unwrap_or(STATUS_TIMEOUT);
         let has_ca = ca_file.exists();
         checks::local_files(
             &file,
@@ -76,7 +77,8 @@ impl Subcommand for ClusterPrepare {
                 Some(init::create(&mut app.output, &dir, None, init::CA_DAYS, passphrase).await?);
             app.output.note("created the CA of a new cluster; machines that already hold data accept only bundles from their own CA");
         }
-        let (ca, admin_dir) = (read_pem(&ca_file)?, base.join("admin"));
+        let ca = read_pem(&ca_file)?;
+        let admin_dir = base.join("admin");
 
         let new_profile = admin::profile(&admin_dir)?;
         // A profile that was set up by hand keeps its certificates.
@@ -102,7 +104,8 @@ impl Subcommand for ClusterPrepare {
             bundles.push(wanted.plan(&mut app.output, &mut issuer, base).await?);
         }
 
-        let (name, is_same) = (file.name.as_str(), existing.as_ref() == Some(&profile));
+        let name = file.name.as_str();
+        let is_same = existing.as_ref() == Some(&profile);
         let mut rows = vec![Prepared::new("ca", name, &dir, has_ca, true)];
         rows.extend(admin.iter().map(|admin| admin.row.clone()));
         rows.push(Prepared::new("profile", name, app.profiles()?.path(), existing.is_some(), is_same));

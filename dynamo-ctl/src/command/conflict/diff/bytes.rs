@@ -6,10 +6,12 @@ use crate::text::KeyEncoding;
 
 /// The rows that differ.
 pub(super) fn compare(from: &[u8], to: &[u8]) -> Vec<Difference> {
-    let (mut old, mut new) = (hex_rows(from), hex_rows(to));
+    let mut old = hex_rows(from);
+    let mut new = hex_rows(to);
     let mut found = Vec::new();
     loop {
-        let (old, new) = (old.next(), new.next());
+        let old = old.next();
+        let new = new.next();
         let Some((offset, _)) = old.or(new) else { return found };
         if old != new {
             found.push(difference(offset, old.map(|(_, row)| row), new.map(|(_, row)| row)));

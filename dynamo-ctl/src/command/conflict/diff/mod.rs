@@ -81,7 +81,8 @@ impl Subcommand for ConflictDiff {
                 .into());
         }
         let (from, to) = self.numbers(&got, &mut app.output)?;
-        let (one, other) = (bytes_of(chosen(&got, from)?), bytes_of(chosen(&got, to)?));
+        let one = bytes_of(chosen(&got, from)?);
+        let other = bytes_of(chosen(&got, to)?);
         let unpacks = app.output.format().is_table() && self.form != ValueFormat::Hex;
         let [one_text, other_text] =
             if unpacks { [one, other].map(|value| gzip::whole_text(value?)) } else { [None, None] };

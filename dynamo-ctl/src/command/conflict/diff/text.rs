@@ -12,8 +12,10 @@ const CONTEXT_LINES: usize = 3;
 
 /// Returns the differing lines with their context. Invalid UTF-8 is replaced.
 pub(super) fn compare(from: &[u8], to: &[u8]) -> Vec<Difference> {
-    let (from, to) = (String::from_utf8_lossy(from), String::from_utf8_lossy(to));
-    let (from, to): (Vec<&str>, Vec<&str>) = (from.lines().collect(), to.lines().collect());
+    let from = String::from_utf8_lossy(from);
+    let to = String::from_utf8_lossy(to);
+    let from: Vec<&str> = from.lines().collect();
+    let to: Vec<&str> = to.lines().collect();
     let diff = TextDiff::configure().deadline(Instant::now() + DIFF_TIMEOUT).diff_slices(&from, &to);
     let mut found = Vec::new();
     for group in diff.grouped_ops(CONTEXT_LINES) {

@@ -58,7 +58,8 @@ impl<'a> Json<'a> {
         if depth > DEPTH_MAX {
             return Err(Error::custom(format!("more than {DEPTH_MAX} levels of nesting")));
         }
-        let (text, child) = (raw.get(), |raw| Self::of(raw, depth + 1));
+        let text = raw.get();
+        let child = |raw| Self::of(raw, depth + 1);
         if text.starts_with('[') {
             let elements: Vec<&RawValue> = serde_json::from_str(text)?;
             elements.into_iter().map(child).collect::<Result<_, _>>().map(Self::Array)

@@ -65,7 +65,8 @@ pub(super) async fn confirm(
 }
 
 async fn show_first(output: &mut Output, resolver: &Resolver, targets: &[Target]) -> Shown {
-    let (mut shown, mut failures) = (Shown::new(), 0);
+    let mut shown = Shown::new();
+    let mut failures = 0;
     // A list that is used again begins with keys that are already resolved.
     let mut reads = stream::iter(targets)
         .map(|target| async move { (target, resolver.read(target).await) })

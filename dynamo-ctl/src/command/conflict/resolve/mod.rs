@@ -185,7 +185,8 @@ impl Subcommand for ConflictResolve {
 
 impl ConflictResolve {
     async fn resolver(&self, app: &mut App) -> Result<Resolver, Stop> {
-        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
+        let strict = self.write.strictness.wanted();
+        let timeout = Some(app.timeout());
         Ok(Resolver {
             client: app.client_for_writes(self.dry_run).await?,
             strategy: self.strategy(),

@@ -172,7 +172,8 @@ impl Resolver {
         value: Option<&Value>,
         ttl: Option<Duration>,
     ) -> Result<Origin, Problem> {
-        let (map, now_ms) = (self.client.map(), self.client.cluster_time_ms());
+        let map = self.client.map();
+        let now_ms = self.client.cluster_time_ms();
         // A write is stamped above all that it replaces.
         let written_ms =
             got.siblings.iter().map(|sibling| sibling.wall_ms.saturating_add(1)).fold(now_ms, u64::max);

@@ -112,7 +112,8 @@ impl Resolution {
 
     /// Marks a listed key that does not exist as failed, since that suggests a mistake in the list.
     pub(super) fn key_not_found(mut self, target: &Target) -> Self {
-        let (key, name) = (target.key.as_bytes(), preview(target.key.as_bytes(), 80));
+        let key = target.key.as_bytes();
+        let name = preview(target.key.as_bytes(), 80);
         let error = format!("key `{name}` not found in bucket {}", target.bucket);
         let mut problem = Problem::new(Exit::NotFound, "not-found", error);
         if key.trim_ascii() != key {
@@ -229,7 +230,8 @@ fn describe_value(value: Option<&Value>) -> String {
 
 fn dry_run_lines(name: &str, strategy: &Strategy, merged: &Merged) -> Vec<String> {
     let siblings = count(merged.siblings as u64, "sibling");
-    let (action, value) = (strategy.describe(), describe_value(merged.value.as_ref()));
+    let action = strategy.describe();
+    let value = describe_value(merged.value.as_ref());
     let mut lines = vec![format!("would {action} `{name}`: {value} in place of {siblings}")];
     if let Some(value) = &merged.value {
         let text = gzip::whole_text(value.as_bytes());

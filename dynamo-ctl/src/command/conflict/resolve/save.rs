@@ -24,10 +24,8 @@ impl SaveFile {
             return Err(Problem::usage("--save needs a file, not standard output; nothing was changed"));
         }
         let create = || {
-            let (file, path) = (
-                File::options().append(true).create_new(true).mode(0o600).open(path)?,
-                std::path::absolute(path)?,
-            );
+            let file = File::options().append(true).create_new(true).mode(0o600).open(path)?;
+            let path = std::path::absolute(path)?;
             let created = Self { path, file: Arc::new(file), length: Mutex::default() };
             created.path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())?;
             io::Result::Ok(created)

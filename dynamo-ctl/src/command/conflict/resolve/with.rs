@@ -46,7 +46,8 @@ pub(super) async fn run(
         .map_err(|error| failed("input could not be encoded").because(error.to_string()))?;
     let mut child =
         shell::spawn(command).map_err(|error| failed("could not be started").because(error.to_string()))?;
-    let (input, output) = (child.stdin.take(), child.stdout.take());
+    let input = child.stdin.take();
+    let output = child.stdout.take();
     let write_input = async move {
         if let Some(mut input) = input {
             // The command may legitimately exit without reading all of its input.

@@ -5,7 +5,8 @@ use std::io::{self, BufRead, Read};
 
 /// Decodes the escapes that cqlsh writes. `\xNN` is a code point there, not a byte.
 pub(super) fn unescape(cell: &str) -> Result<String, String> {
-    let (mut text, mut rest) = (String::with_capacity(cell.len()), cell.chars());
+    let mut text = String::with_capacity(cell.len());
+    let mut rest = cell.chars();
     while let Some(next) = rest.next() {
         let decoded = if next == '\\' { escaped(&mut rest) } else { Some(next) };
         text.push(decoded.ok_or(r"unknown backslash escape: --unescape accepts \\, \n, \r, \t and \xNN")?);

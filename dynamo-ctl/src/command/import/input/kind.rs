@@ -219,7 +219,8 @@ mod tests {
 
     #[test]
     fn reads_all_json_layouts() {
-        let (a, b) = (r#"{"key":"a","value":"milk, eggs"}"#, r#"{"key":"b","value":"größe"}"#);
+        let a = r#"{"key":"a","value":"milk, eggs"}"#;
+        let b = r#"{"key":"b","value":"größe"}"#;
         for text in [
             format!("{a}\n{b}\n"),
             format!("{a}\r{b}\r"),
@@ -237,7 +238,8 @@ mod tests {
 
     #[test]
     fn comments_and_code_fences_around_json_are_skipped() {
-        let (a, b) = (r#"{"key":"a","value":"milk, eggs"}"#, r#"{"key":"b","value":"größe"}"#);
+        let a = r#"{"key":"a","value":"milk, eggs"}"#;
+        let b = r#"{"key":"b","value":"größe"}"#;
         assert_eq!(read(format!("# carts, today\n{a}\n// more\n{b}\n")), Ok(two([2, 4])));
         assert_eq!(read(format!("```jsonl\r\n{a}\r\n{b}\r\n```")), Ok(two([2, 3])));
         assert_eq!(read(format!("```json\n[\n{a},\n# more\n{b}]\n```\n")), Ok(two([1, 2])));

@@ -266,7 +266,8 @@ impl<R: BufRead> Table<R> {
             } else {
                 self.layout.record(&row)
             };
-            let (number, bytes) = (line, row.as_slice().len() as u64);
+            let number = line;
+            let bytes = row.as_slice().len() as u64;
             return Ok(Some(RawRecord { number, bytes, content: Content::Row(record) }));
         }
         Ok(None)

@@ -56,7 +56,8 @@ impl<R: BufRead> Values<R> {
     /// Reads up to the matching closing bracket or quote. Other scalars end before a comma, a bracket or
     /// whitespace.
     fn value(&mut self) -> io::Result<Vec<u8>> {
-        let (mut text, mut scanner) = (Vec::new(), Scanner::default());
+        let mut text = Vec::new();
+        let mut scanner = Scanner::default();
         loop {
             let buffer = self.source.fill_buf()?;
             let end = buffer.iter().position(|byte| scanner.ends_before(*byte));

@@ -28,8 +28,10 @@ impl Fingerprint {
 
     pub(super) fn add(&mut self, key: &[u8], version: &Sibling) {
         let Some(value) = &version.value else { return };
-        let (written_ms, expires_ms) = (version.wall_ms, version.expires_ms.unwrap_or(u64::MAX));
-        let (mut hasher, mut hash) = (blake3::Hasher::new(), [0; 8]);
+        let written_ms = version.wall_ms;
+        let expires_ms = version.expires_ms.unwrap_or(u64::MAX);
+        let mut hasher = blake3::Hasher::new();
+        let mut hash = [0; 8];
         for number in [written_ms, expires_ms, key.len() as u64] {
             hasher.update(&number.to_le_bytes());
         }
@@ -67,7 +69,8 @@ mod tests {
         let mut fingerprint = Fingerprint::new(0);
         for (&key, &expires_ms) in keys {
             let dot = ClockEntry { actor: 1, node: None, counter: 1, wall_ms: 0 };
-            let (policy, circumstances) = (ConflictPolicy::Lww, Circumstances::default());
+            let policy = ConflictPolicy::Lww;
+            let circumstances = Circumstances::default();
             fingerprint.add(
                 &[key],
                 &Sibling { value: Some("a".into()), dot, wall_ms: 0, expires_ms, policy, circumstances },

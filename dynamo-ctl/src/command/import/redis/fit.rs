@@ -43,7 +43,8 @@ pub(super) fn commands(
 
 /// It is a misfit if only eviction removes some keys. Otherwise this is at most a note.
 pub(super) fn eviction(info: &ServerInfo, targets: &[Target], output: &mut Output) -> Option<Problem> {
-    let (policy, evicted) = (info.eviction_policy()?, info.evicted_keys());
+    let policy = info.eviction_policy()?;
+    let evicted = info.evicted_keys();
     let error =
         format!("the source has evicted {} ({policy}), but the cluster never evicts", count(evicted, "key"));
     let grows =

@@ -68,7 +68,9 @@ impl<'a> History<'a> {
         &mut self,
         buckets: &BTreeMap<BucketId, Name>,
     ) -> Result<BTreeMap<Name, String>, ClientError> {
-        let (mut records, mut blank, mut changed) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+        let mut records = Vec::new();
+        let mut blank = BTreeMap::new();
+        let mut changed = BTreeMap::new();
         for (&id, name) in buckets {
             let record = self.load(name).await?;
             let origin_ms =
@@ -179,7 +181,8 @@ impl<'a> History<'a> {
     }
 
     async fn load(&self, name: &Name) -> Result<Option<Record>, ClientError> {
-        let (map, records) = (self.client.map(), records_bucket());
+        let map = self.client.map();
+        let records = records_bucket();
         let Some((id, _)) = map.bucket_named(name) else { return Ok(None) };
         if map.bucket_named(&records).is_none() {
             return Ok(None);
@@ -191,7 +194,9 @@ impl<'a> History<'a> {
     }
 
     async fn save(&self, name: &Name, record: &Record) -> Result<(), ClientError> {
-        let (records, key, read) = (records_bucket(), key_of(name), self.majority());
+        let records = records_bucket();
+        let key = key_of(name);
+        let read = self.majority();
         // With a context, the write also wins against one from a machine whose clock is ahead.
         let context = Some(self.client.get(&records, &key, &read).await?.context);
         let options = PutOptions {

@@ -80,7 +80,8 @@ impl RedisArgs {
 
 pub(super) async fn run(args: &Import, url: &str, app: &mut App) -> Result<Exit, Stop> {
     refuse_file_options(args)?;
-    let (began, is_read_only) = (Instant::now(), args.dry_run || args.redis.verify);
+    let began = Instant::now();
+    let is_read_only = args.dry_run || args.redis.verify;
     let source = Source::new(url, &args.redis)?;
     let client = app.client_for_writes(is_read_only).await?;
     let members = Members::find(app).await?;
@@ -187,7 +188,8 @@ fn exit_status(tally: &Tally, misfits: Vec<Problem>, output: &mut Output) -> Res
         output.interrupted("run the same command again; it writes only the differences");
         return Ok(Exit::Interrupted);
     }
-    let (mut misfits, is_check) = (misfits.into_iter(), summary.dry_run && !summary.verify);
+    let mut misfits = misfits.into_iter();
+    let is_check = summary.dry_run && !summary.verify;
     let fatal = if is_check && tally.first_failure.is_none() { misfits.next() } else { None };
     for misfit in misfits {
         output.note(&format!("{}; {}", misfit.error, misfit.hint.unwrap_or_default()));

@@ -71,7 +71,8 @@ impl Phases<'_, '_> {
 
     /// Only reads.
     async fn plan(&mut self, app: &mut App, targets: &[Target]) -> Result<Vec<Step>, Stop> {
-        let (mut steps, has_keys) = (Vec::new(), targets.iter().any(|target| target.is_read));
+        let mut steps = Vec::new();
+        let has_keys = targets.iter().any(|target| target.is_read);
         for target in targets {
             let mut deletions = Vec::new();
             // The bucket of an empty database may belong to another application, unless an import has filled it.

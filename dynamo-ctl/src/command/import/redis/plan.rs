@@ -34,7 +34,8 @@ impl Step {
     }
 
     fn effect(&self) -> String {
-        let (name, database) = (&self.target.bucket.name, self.target.database);
+        let name = &self.target.bucket.name;
+        let database = self.target.database;
         let copy = match &self.in_use {
             _ if !self.target.exists => format!("copy database {database} to the new bucket {name}"),
             None => format!("copy database {database} to bucket {name}, overwriting the keys that differ"),
@@ -57,7 +58,8 @@ pub(super) fn check_deletions(target: &Target, deleted: u64, selected: u64) -> R
     if deleted * 10 <= selected * 9 {
         return Ok(());
     }
-    let (name, database) = (&target.bucket.name, target.database);
+    let name = &target.bucket.name;
+    let database = target.database;
     Err(Problem::refused(format!(
         "--delete would remove {deleted} of {} from bucket {name}; nothing was changed",
         count(selected, "key")

@@ -80,7 +80,9 @@ impl Reader {
         for key in &keys {
             pipeline.cmd("TYPE").arg(key);
         }
-        let (types, mut typed, mut pipeline) = (self.run(pipeline).await?, Vec::new(), redis::pipe());
+        let types = self.run(pipeline).await?;
+        let mut typed = Vec::new();
+        let mut pipeline = redis::pipe();
         for (key, reply) in keys.into_iter().zip(types) {
             match self.classify(&key, reply) {
                 Ok(Some((key, held))) => {
@@ -99,8 +101,9 @@ impl Reader {
                 Err(problem) => results.push(self.skipped(&key, problem)),
             }
         }
-        let (mut replies, mut chunks, mut chunk_bytes) =
-            (self.run(pipeline).await?.into_iter(), Vec::<Vec<_>>::new(), 0);
+        let mut replies = self.run(pipeline).await?.into_iter();
+        let mut chunks = Vec::<Vec<_>>::new();
+        let mut chunk_bytes = 0;
         let chunk_bytes_max = if self.is_nearly_full { SMALL_CHUNK_BYTES } else { CHUNK_BYTES };
         for (key, held) in typed {
             // A failure shows again when the key is fetched.
@@ -147,10 +150,11 @@ impl Reader {
         }
         let asked_ms = now_ms();
         let mut replies = self.run(pipeline).await?.into_iter();
-        let (read_ms, mut lines) = (asked_ms.midpoint(now_ms()), Vec::new());
+        let read_ms = asked_ms.midpoint(now_ms());
+        let mut lines = Vec::new();
         for Candidate { key, held, .. } in chunk {
-            let (contents, deadline) =
-                (replies.next().unwrap_or_default(), replies.next().unwrap_or_default());
+            let contents = replies.next().unwrap_or_default();
+            let deadline = replies.next().unwrap_or_default();
             let version = match self.version(held, contents, deadline, read_ms) {
                 Ok(Some(version)) => self.check_field_ttls(&key, &version).await.map(|()| version),
                 Ok(None) => continue,

@@ -52,7 +52,8 @@ impl Source {
             None if settings.username().is_some() => settings = settings.set_password(""),
             None => {}
         }
-        let (info, certificates) = (info.set_redis_settings(settings), certificates(args)?);
+        let info = info.set_redis_settings(settings);
+        let certificates = certificates(args)?;
         let client = if matches!(info.addr(), ConnectionAddr::TcpTls { .. }) {
             Client::build_with_tls(info, certificates)
         } else if certificates.root_cert.is_some() || certificates.client_tls.is_some() {

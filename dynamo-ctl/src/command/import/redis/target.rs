@@ -77,10 +77,14 @@ pub(super) fn choose(
 
 /// Fills in the settings of each bucket. Only a default bucket may be missing, since a write to the Redis port would create it too.
 pub(super) async fn describe(members: &Members, client: &Client, targets: &mut [Target]) -> Result<(), Stop> {
-    let (map, buckets) = (client.confirmed_map().await?, members.buckets().await?);
+    let map = client.confirmed_map().await?;
+    let buckets = members.buckets().await?;
     for target in targets {
         match map.bucket_named(&target.bucket.name).map(|(id, _)| buckets.get(&id)) {
-            Some(Some(bucket)) => (target.bucket, target.exists) = (bucket.clone(), true),
+            Some(Some(bucket)) => {
+                target.bucket = bucket.clone();
+                target.exists = true;
+            }
             Some(None) => {
                 let error =
                     format!("not every node knows bucket {} yet; nothing was changed", target.bucket.name);

@@ -107,7 +107,8 @@ impl<'a> Transfer<'a> {
     /// Counts what a copy would write.
     pub(super) async fn preview(&mut self, app: &mut App, reader: Reader) -> Result<Differences, Stop> {
         let mut writer = self.writer.clone();
-        (writer.options.dry_run, self.previewed) = (true, Some(Differences::default()));
+        writer.options.dry_run = true;
+        self.previewed = Some(Differences::default());
         self.read_all(app, reader, writer).await?;
         self.display.clear();
         Ok(self.previewed.take().unwrap_or_default())
@@ -122,13 +123,16 @@ impl<'a> Transfer<'a> {
 
     /// Returns how many keys the filter left out.
     async fn read_all(&mut self, app: &mut App, mut reader: Reader, writer: Writer) -> Result<u64, Stop> {
-        let (mut cursor, mut left_out) = (0, 0);
+        let mut cursor = 0;
+        let mut left_out = 0;
         loop {
             let (next, mut keys) = reader.scan(cursor, self.window.keys).await?;
             left_out += keys.extract_if(.., |key| !self.args.redis.filter.selects(key)).count() as u64;
             for keys in keys.chunks(self.window.keys.into()) {
                 self.admit(app, keys.len()).await?;
-                let (writer, reader, keys) = (writer.clone(), reader.clone(), keys.to_vec());
+                let writer = writer.clone();
+                let reader = reader.clone();
+                let keys = keys.to_vec();
                 self.running.spawn(async move { (reader.target.database, writer.copy(reader, keys).await) });
             }
             if next == 0 {
@@ -146,9 +150,11 @@ impl<'a> Transfer<'a> {
         mut reader: Option<Reader>,
         mut extra: Extra<'_>,
     ) -> Result<u64, Stop> {
-        let (name, mut options) = (&target.bucket.name, ScanOptions::default());
+        let name = &target.bucket.name;
+        let mut options = ScanOptions::default();
         options.timeout = Some(app.timeout());
-        let (mut listing, mut selected) = (self.writer.client.scan(name, &options).await?, 0);
+        let mut listing = self.writer.client.scan(name, &options).await?;
+        let mut selected = 0;
         loop {
             let mut keys = Vec::new();
             while keys.len() < LOOKUP_KEYS.min(usize::from(self.window.keys) * 16)
@@ -199,7 +205,8 @@ impl<'a> Transfer<'a> {
         mut reader: Reader,
         keys: &[Key],
     ) -> Result<(), Stop> {
-        let (database, name) = (reader.target.database, reader.target.bucket.name.clone());
+        let database = reader.target.database;
+        let name = reader.target.bucket.name.clone();
         if !self.args.dry_run {
             record_deletion(app, &name, None, keys.len() as u64).await;
         }

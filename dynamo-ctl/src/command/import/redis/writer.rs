@@ -98,7 +98,8 @@ impl Writer {
 
     /// Drops the keys that are gone from the cluster, or about to expire there.
     pub(super) async fn lasting(&self, bucket: &Name, keys: Vec<Key>) -> Vec<Key> {
-        let (mut lasting, batch) = (Vec::new(), 64);
+        let mut lasting = Vec::new();
+        let batch = 64;
         for keys in keys.chunks(batch) {
             let named: Vec<_> = keys.iter().map(|key| (bucket.clone(), key.clone())).collect();
             for (key, got) in keys.iter().zip(self.client.get_any_batch(&named, &self.options.get).await) {

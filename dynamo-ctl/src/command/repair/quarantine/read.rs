@@ -56,7 +56,8 @@ impl Quarantine {
         let nodes = members.selected(only)?;
         let observer = members.observer().clone().with_timeout(app.global.timeout.unwrap_or(QUERY_TIMEOUT));
         let reading = nodes.iter().map(async |node| {
-            let (mut records, mut pages) = (Vec::new(), Pages::new(None));
+            let mut records = Vec::new();
+            let mut pages = Pages::new(None);
             while let Some(after) = pages.cursor() {
                 let page = match observer.quarantine(node.address, after, PAGE).await {
                     Ok(page) => page,
@@ -111,7 +112,8 @@ impl Quarantine {
     pub(super) fn by_key(&self) -> Vec<QuarantinedKey> {
         let mut keys = BTreeMap::<(BucketId, Key), QuarantinedKey>::new();
         for (node, record) in &self.records {
-            let (bucket, key) = (record.bucket, record.key.clone());
+            let bucket = record.bucket;
+            let key = record.key.clone();
             let held = keys.entry((bucket, key.clone())).or_insert_with(|| QuarantinedKey {
                 bucket,
                 key,

@@ -29,10 +29,12 @@ fn start<'a>(lab: &'a Lab, s3: &Mock, line: &str) -> impl FnOnce() -> String + u
 
 #[test]
 fn an_outage_is_waited_for_but_a_mistake_is_not() {
-    let (lab, s3) = (Lab::new(), Mock::start());
+    let lab = Lab::new();
+    let s3 = Mock::start();
     let _cluster = lab.dev(ONE_NODE);
     ctl(&lab, &s3, 0, "put k kept");
-    let (mut refusals, mut truncations) = (0..8, 0..1);
+    let mut refusals = 0..8;
+    let mut truncations = 0..1;
     s3.spoil(move |head| match head {
         _ if head.starts_with("PUT /b/layers") => refusals.next().map(|_| Fault::Status(503, "SlowDown")),
         _ if head.contains("prefix=") => truncations.next().map(|_| Fault::Truncated),
@@ -62,7 +64,8 @@ fn an_outage_is_waited_for_but_a_mistake_is_not() {
 
 #[test]
 fn a_signal_ends_the_wait_for_a_silent_server() {
-    let (lab, s3) = (Lab::new(), Mock::start());
+    let lab = Lab::new();
+    let s3 = Mock::start();
     let _cluster = lab.dev(ONE_NODE);
     s3.spoil(|_| Some(Fault::Silent));
     let stop = start(&lab, &s3, "backup create s3://b");
@@ -73,7 +76,8 @@ fn a_signal_ends_the_wait_for_a_silent_server() {
 #[test]
 #[ignore = "outlasts a lock"]
 fn an_unanswered_renewal_does_not_lose_the_lock() {
-    let (lab, s3) = (Lab::new(), Mock::start());
+    let lab = Lab::new();
+    let s3 = Mock::start();
     let _cluster = lab.dev(ONE_NODE);
     fill(&lab);
     let mut writes = 0..;
@@ -87,7 +91,8 @@ fn an_unanswered_renewal_does_not_lose_the_lock() {
 
 #[test]
 fn a_backup_that_is_being_restored_is_not_pruned() {
-    let (lab, s3) = (Lab::new(), Mock::start());
+    let lab = Lab::new();
+    let s3 = Mock::start();
     let _cluster = lab.dev(ONE_NODE);
     fill(&lab);
     for (dir, copy) in [("s3://b", "one"), ("local", "two")] {
@@ -110,7 +115,8 @@ fn a_backup_that_is_being_restored_is_not_pruned() {
 
 #[test]
 fn prune_downloads_only_what_shows_that_an_intact_backup_stays() {
-    let (lab, s3) = (Lab::new(), Mock::start());
+    let lab = Lab::new();
+    let s3 = Mock::start();
     let _cluster = lab.dev(ONE_NODE);
     fill(&lab);
     ctl(&lab, &s3, 0, "backup create s3://b");

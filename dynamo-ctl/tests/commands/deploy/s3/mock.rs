@@ -31,8 +31,10 @@ pub(super) struct Mock {
 
 impl Mock {
     pub(super) fn start() -> Self {
-        let (listener, state) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::default());
-        let (address, shared) = (listener.local_addr().unwrap(), Arc::clone(&state));
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let state = Arc::default();
+        let address = listener.local_addr().unwrap();
+        let shared = Arc::clone(&state);
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let state = Arc::clone(&shared);
@@ -62,7 +64,8 @@ impl Mock {
 }
 
 fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
-    let (mut reader, mut head) = (BufReader::new(stream), String::new());
+    let mut reader = BufReader::new(stream);
+    let mut head = String::new();
     while reader.read_line(&mut head)? > 2 {}
     let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
     let mut sent = vec![0; length.unwrap_or(0)];
@@ -92,7 +95,8 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
 impl State {
     fn answer(&mut self, method: &str, target: &str, sent: Vec<u8>) -> Option<Vec<u8>> {
         if let Some((_, query)) = target.split_once("prefix=") {
-            let (prefix, mut listed) = (query.split('&').next()?.replace("%2F", "/"), String::new());
+            let prefix = query.split('&').next()?.replace("%2F", "/");
+            let mut listed = String::new();
             for key in self.objects.keys().filter(|key| key.starts_with(&prefix)) {
                 let rest = "<Size>1</Size><LastModified>2020-01-01T00:00:00Z</LastModified>";
                 write!(listed, "<Contents><Key>{key}</Key>{rest}</Contents>").unwrap();

@@ -85,7 +85,8 @@ fn a_killed_backup_a_concurrent_prune_and_paged_listings_lose_nothing() {
 
 /// Acts as the instance metadata service and as an empty bucket. Returns its URL and the heads of its requests.
 fn mock() -> (String, mpsc::Receiver<String>) {
-    let (listener, (requests, received)) = (TcpListener::bind("127.0.0.1:0").unwrap(), mpsc::channel());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (requests, received) = mpsc::channel();
     let url = format!("http://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
@@ -116,7 +117,8 @@ fn mock() -> (String, mpsc::Receiver<String>) {
 
 #[test]
 fn instance_credentials_are_used_only_on_request() {
-    let (lab, (url, requests)) = (Lab::new(), mock());
+    let lab = Lab::new();
+    let (url, requests) = mock();
     let endpoints =
         format!("NO_PROXY=127.0.0.1 AWS_ENDPOINT_URL={url} AWS_EC2_METADATA_SERVICE_ENDPOINT={url}");
     let list = |variables: &str| lab.bash(&format!("{endpoints} {variables} dynamo-ctl backup list {URL}"));
