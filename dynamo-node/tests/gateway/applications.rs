@@ -7,7 +7,7 @@ use dynamo_testkit::{Cluster, Lab};
 
 use crate::fixture::{REDIS_PY, script};
 
-const APPLICATIONS: &str = include_str!("../../../shared/docs/reference/applications.md");
+const HTTP_PAGE: &str = include_str!("../../../shared/docs/reference/http.md");
 
 const CLIENTS: &str = "type curl jq redis-cli redis-server redis-benchmark \
     && python3 -c 'import redis, openapi_spec_validator' \
@@ -18,7 +18,7 @@ pub(crate) const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, do
 
 /// The first program in this language on the man page, with the cluster's addresses.
 fn example(cluster: &Cluster, language: &str) -> String {
-    let source = APPLICATIONS.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
+    let source = HTTP_PAGE.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
     let with_node = |source: String, node: usize| {
         source.replace(&format!("127.0.0.1:{}", 7699 + node), &cluster.gateway(node, "http"))
     };

@@ -144,7 +144,7 @@ pub use shared::wire::rpc::Origin;
 pub use {conflicts::Told, look::Looker};
 pub use {dynamo_transport as transport, shared};
 
-/// Compiles the README's examples as doctests.
+/// Compiles the manual's example as a doctest.
 #[cfg(doctest)]
-#[doc = include_str!("../../../README.md")]
-struct Readme;
+#[doc = include_str!("../../docs/reference/rust.md")]
+struct Manual;

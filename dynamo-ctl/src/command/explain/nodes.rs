@@ -221,7 +221,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "refused-command",
         "The Redis command or option is not supported.",
         UNCHANGED,
-        "`dynamo-ctl client errors` names it; dynamo-applications(7) lists the alternatives.",
+        "`dynamo-ctl client errors` names it; dynamo-redis(7) lists the alternatives.",
     ),
     entry(
         "precondition-failed",

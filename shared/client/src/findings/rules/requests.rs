@@ -183,7 +183,7 @@ fn report(snapshot: &ClusterSnapshot, class: Class, errors: &Errors<'_>) -> Opti
             (
                 Check::RejectedRequests,
                 format!("{client} sends unsupported commands or options ({})", abbreviate(&names)),
-                "dynamo-applications(7) lists the supported commands",
+                "dynamo-redis(7) lists the supported commands",
             )
         }
         Class::RateLimited => (
