@@ -1,6 +1,6 @@
 //! A rolling upgrade and downgrade under load, as `dynamo-upgrade(7)` describes them.
 //!
-//! `shared/compat/check` runs it. `DYNAMO_RELEASED` names the directory of the old programs, and `BIN` may name that of the new ones.
+//! `shared/upgrade-tests/check` runs it. `DYNAMO_RELEASED` names the directory of the old programs, and `BIN` may name that of the new ones.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 

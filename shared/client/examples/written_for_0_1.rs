@@ -1,4 +1,4 @@
-//! A program written against release 0.1. `shared/compat/check` runs it, so never adapt it to a change of the API.
+//! A program written against release 0.1. `shared/upgrade-tests/check` runs it, so never adapt it to a change of the API.
 
 #![allow(clippy::print_stdout, reason = "the check reads its output")]
 

@@ -16,7 +16,7 @@ pub(super) struct NewColumns {
 
 impl NewColumns {
     pub(super) fn new() -> Self {
-        let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/compat");
+        let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/upgrade-tests");
         let version = |entry: &fs::DirEntry| -> Option<Vec<u32>> {
             entry.file_name().to_str()?.split('.').map(|part| part.parse().ok()).collect()
         };
