@@ -99,7 +99,7 @@ impl Problem {
     pub fn file(verb: &str, path: &Path, error: &io::Error) -> Self {
         let problem = Self::new(Exit::Other, "file", format!("cannot {verb} {}", path.display()))
             .because(error.to_string());
-        if let Some(remedy) = dynamo_handouts::sandbox::remedy("dynamo-backup", path, error) {
+        if let Some(remedy) = dynamo_cli::sandbox::remedy("dynamo-backup", path, error) {
             return problem.with_hint(remedy);
         }
         let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
-use dynamo_handouts::environment;
+use dynamo_cli::environment;
 use dynamo_node::cli::{Cli, Command, commands, dev, install};
 use dynamo_node::daemon::fatal::Exit;
 use dynamo_node::diagnostics::stderr;
@@ -15,7 +15,7 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().collect();
-    if let Some(exit_code) = dynamo_handouts::script::serve(&arguments, Cli::command, &mut |_| None) {
+    if let Some(exit_code) = dynamo_cli::script::serve(&arguments, Cli::command, &mut |_| None) {
         return exit_code;
     }
     let cli = environment::matches(Cli::command, &arguments).and_then(|found| Cli::from_arg_matches(&found));

@@ -4,11 +4,11 @@ use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
+use dynamo_cli::{Candidate, CompletionContext, environment, script};
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::findings::{Criteria, Viewpoint};
 use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
-use dynamo_handouts::{Candidate, CompletionContext, environment, script};
 use dynamo_top::app::{App, Settings};
 use dynamo_top::batch::{Batch, Options};
 use dynamo_top::cli::Cli;

@@ -11,8 +11,8 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
-use dynamo_handouts::Page;
-use dynamo_handouts::manual::continued;
+use dynamo_cli::Page;
+use dynamo_cli::manual::continued;
 
 use self::watch::WatchOptions;
 use crate::app::global::Global;

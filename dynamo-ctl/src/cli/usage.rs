@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::builder::Styles;
 use clap::error::{ContextValue, ErrorKind};
 use clap::{ArgMatches, ColorChoice};
-use dynamo_handouts::environment;
+use dynamo_cli::environment;
 
 use super::{command_for, tips};
 use crate::exit::Exit;

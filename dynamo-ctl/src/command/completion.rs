@@ -1,6 +1,6 @@
 //! `completion`: a completion script for a shell, printed or installed.
 
-use dynamo_handouts::{Page, Shell};
+use dynamo_cli::{Page, Shell};
 
 use crate::manual;
 use crate::manual::install::{Install, InstallDirs, InstallFile};

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::process;
 
-use dynamo_handouts::Page;
+use dynamo_cli::Page;
 
 use crate::manual;
 use crate::manual::install::{Install, InstallDirs, InstallFile};

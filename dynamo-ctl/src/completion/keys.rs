@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use dynamo_cli::{Candidate, CompletionContext};
 use dynamo_client::{Client, GetOptions, Observer, Profile};
-use dynamo_handouts::{Candidate, CompletionContext};
 use futures_util::StreamExt;
 use futures_util::stream::{self, Stream};
 use shared::id::{BucketId, Name};

@@ -12,10 +12,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use dynamo_cli::{Candidate, CompletionContext, script};
 use dynamo_client::Profiles;
 use dynamo_client::findings::thresholds::Knob;
 use dynamo_client::findings::{Check, Criteria};
-use dynamo_handouts::{Candidate, CompletionContext, script};
 use serde::Serialize;
 use shared::id::Name;
 
@@ -176,7 +176,7 @@ fn dynamic_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec
 
 #[cfg(test)]
 mod tests {
-    use dynamo_handouts::{Answer, complete};
+    use dynamo_cli::{Answer, complete};
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! The pages of `shared/docs` that are also man pages, in section 7.
 
-use dynamo_handouts::{Page, prose};
+use dynamo_cli::{Page, prose};
 
 /// The source of `dynamo-first-cluster(7)`.
 pub const FIRST_CLUSTER: &str = include_str!("../../../shared/docs/guides/first-cluster.md");

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
-use dynamo_handouts::page::MANUAL;
-use dynamo_handouts::script;
+use dynamo_cli::page::MANUAL;
+use dynamo_cli::script;
 use dynamo_transport::files::{Writers, replace};
 use etcetera::BaseStrategy;
 use serde::Serialize;

@@ -10,8 +10,8 @@ mod recipes;
 mod refusals;
 
 use clap::Command;
+use dynamo_cli::{Manual, Page, Section, Shell};
 use dynamo_client::findings::{Check, Criteria};
-use dynamo_handouts::{Manual, Page, Section, Shell};
 
 use crate::exit::{self, Exit};
 use crate::subcommand::{Entry, Tasks};
@@ -190,7 +190,7 @@ fn doctor_sections() -> Vec<Section> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_handouts::page::{DATE, MANUAL};
+    use dynamo_cli::page::{DATE, MANUAL};
 
     use super::*;
     use crate::cli;

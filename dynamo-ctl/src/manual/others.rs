@@ -1,6 +1,6 @@
 //! The pages and completions of the other two programs, embedded from the repository.
 
-use dynamo_handouts::Page;
+use dynamo_cli::Page;
 
 /// A file's name and contents.
 type File = (&'static str, &'static str);

@@ -1,7 +1,7 @@
 //! Decides whether to use colour.
 
 use clap::ValueEnum;
-use dynamo_handouts::environment::has_colour;
+use dynamo_cli::environment::has_colour;
 
 /// Whether to use colour.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]

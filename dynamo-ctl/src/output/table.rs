@@ -4,7 +4,7 @@ use std::io;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{Color, ContentArrangement, Table};
-use dynamo_handouts::order::natural;
+use dynamo_cli::order::natural;
 use serde_json::{Map, Value};
 
 use super::column::{Cell, Heading, Tone, cell};

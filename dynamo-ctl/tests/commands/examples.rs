@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use clap::Command;
+use dynamo_cli::manual::examples_of;
 use dynamo_ctl::{cli, manual};
-use dynamo_handouts::manual::examples_of;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 

@@ -7,7 +7,7 @@
 mod backup;
 mod conflict;
 mod data;
-mod handouts;
+mod man_pages;
 mod rebalance;
 mod ring;
 mod shell;

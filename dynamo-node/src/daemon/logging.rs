@@ -8,7 +8,7 @@ use std::io::{self, IsTerminal};
 use std::panic::{self, PanicHookInfo};
 use std::sync::OnceLock;
 
-use dynamo_handouts::environment::has_colour;
+use dynamo_cli::environment::has_colour;
 use tracing::Level;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Registry, reload};

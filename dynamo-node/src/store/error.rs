@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use dynamo_handouts::sandbox;
+use dynamo_cli::sandbox;
 
 use super::files;
 

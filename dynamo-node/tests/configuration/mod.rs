@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use dynamo_handouts::{Page, prose};
+use dynamo_cli::{Page, prose};
 use dynamo_node::Config;
 
 /// Each TOML table, its struct and the source that defines it.

@@ -5,8 +5,8 @@
 mod batch;
 mod demo;
 mod fixture;
-mod handouts;
 mod live;
+mod man_pages;
 mod pty;
 mod robot;
 mod screens;

@@ -10,7 +10,7 @@
 //! | [`network`] | reserves loopback addresses and ports |
 //! | [`relay`] | packet loss between the nodes of a cluster |
 //! | [`output`] | a finished program's exit status and output |
-//! | [`handout`] | checks man pages and completions against the command definitions |
+//! | [`generated`] | checks man pages and completions against the command definitions |
 //! | [`transcript`] | extracts commands from Markdown |
 //! | [`values`] | generates values like those of real applications |
 //! | [`wait`] | waits for a condition; the only module that sleeps |
@@ -29,7 +29,7 @@ mod binaries;
 pub mod cluster;
 pub mod corruption;
 pub mod disk;
-pub mod handout;
+pub mod generated;
 pub mod lab;
 pub mod machine;
 pub mod network;

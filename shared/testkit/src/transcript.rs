@@ -6,7 +6,7 @@
 //! milk                         a line without a prompt is the previous command's output
 //! ```
 
-use dynamo_handouts::prose::code_blocks;
+use dynamo_cli::prose::code_blocks;
 
 /// A command from a transcript.
 #[derive(Debug, Clone, PartialEq, Eq)]

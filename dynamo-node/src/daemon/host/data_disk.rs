@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use dynamo_handouts::sandbox::is_service;
+use dynamo_cli::sandbox::is_service;
 use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::{env, fs};
 
+use dynamo_cli::sandbox::is_service;
 use dynamo_client::findings::viewpoint::{host_name, summary};
-use dynamo_handouts::sandbox::is_service;
 use dynamo_transport::Identity;
 use shared::wire::vitals::Machine;
 

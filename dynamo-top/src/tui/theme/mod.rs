@@ -4,7 +4,7 @@
 mod colours;
 
 use clap::ValueEnum;
-use dynamo_handouts::environment::has_colour;
+use dynamo_cli::environment::has_colour;
 use ratatui::style::{Color, Modifier, Style};
 
 /// For which eyes and which background the colours are.

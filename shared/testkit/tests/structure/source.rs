@@ -8,7 +8,7 @@ pub(crate) const SHIPPED: [&str; 9] = [
     "shared",
     "shared/transport",
     "shared/client",
-    "shared/handouts",
+    "shared/cli",
     "shared/relay",
     "dynamo-node",
     "dynamo-node/core",

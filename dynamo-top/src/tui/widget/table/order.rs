@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use dynamo_handouts::order::natural;
+use dynamo_cli::order::natural;
 
 use super::{Cell, Content};
 

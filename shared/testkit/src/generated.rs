@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command as Process;
 
 use clap::Command;
-use dynamo_handouts::{Manual, Page, Shell};
+use dynamo_cli::{Manual, Page, Shell};
 
 use crate::Lab;
 
-pub use dynamo_handouts::Section;
+pub use dynamo_cli::Section;
 
 /// The sources of a program's man pages and completions.
-pub struct Handouts {
+pub struct Generated {
     pub command: Command,
     /// Returns the extra sections of a page, such as `dynamo-node-run`. They follow the generated ones.
     pub sections: fn(&str) -> Vec<Section>,
@@ -21,7 +21,7 @@ pub struct Handouts {
     pub pages: Vec<Page>,
 }
 
-impl Handouts {
+impl Generated {
     /// The completion scripts for bash, zsh and fish.
     pub fn completions(&self) -> Vec<Page> {
         Shell::ALL.map(|shell| shell.script(self.command.get_name())).to_vec()
@@ -108,9 +108,9 @@ mod tests {
     use super::*;
     use clap::Arg;
 
-    fn handouts() -> Handouts {
+    fn generated() -> Generated {
         let child = Command::new("walk").about("Walks.").arg(Arg::new("far").long("far").help("How far"));
-        Handouts {
+        Generated {
             command: Command::new("tool").version("1.2").about("Does things.").subcommand(child),
             sections: |name| match name {
                 "tool-walk" => vec![
@@ -120,7 +120,7 @@ mod tests {
                 ],
                 _ => vec![],
             },
-            pages: vec![dynamo_handouts::prose::page(
+            pages: vec![dynamo_cli::prose::page(
                 "tool.toml",
                 "5",
                 "# tool.toml - settings\n\n## Keys\n\nNone.\n",
@@ -131,21 +131,21 @@ mod tests {
     #[test]
     #[ignore = "needs mandoc, zsh and fish"]
     fn generated_files_pass_syntax_checks() {
-        handouts().check();
+        generated().check();
     }
 
     #[test]
     fn detects_outdated_and_obsolete_pages() {
         let top = tempfile::tempdir().unwrap();
         let package = top.path().join("tool");
-        for (dir, pages) in [("completions", handouts().completions()), ("man", handouts().manual())] {
+        for (dir, pages) in [("completions", generated().completions()), ("man", generated().manual())] {
             fs::create_dir(top.path().join(dir)).unwrap();
             for page in pages {
                 fs::write(top.path().join(dir).join(&page.name), &page.contents).unwrap();
             }
         }
         fs::write(top.path().join("man/other.1"), "").unwrap();
-        let is_fresh = || std::panic::catch_unwind(|| handouts().compare(&package)).is_ok();
+        let is_fresh = || std::panic::catch_unwind(|| generated().compare(&package)).is_ok();
         assert!(is_fresh());
         fs::write(top.path().join("man/tool-run.1"), "").unwrap();
         assert!(!is_fresh(), "nothing makes tool-run.1");

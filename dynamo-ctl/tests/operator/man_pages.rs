@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use dynamo_ctl::{cli, manual};
-use dynamo_testkit::handout::{check, compare};
+use dynamo_testkit::generated::{check, compare};
 
 fn folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(name)

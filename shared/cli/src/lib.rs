@@ -1,4 +1,4 @@
-//! Generates man pages and shell completions from clap command definitions.
+//! What the three command lines share. It mostly generates man pages and shell completions from clap command definitions.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -8,6 +8,8 @@
 //! | [`complete`] | completion candidates for a partial command line |
 //! | [`environment`] | flags set through environment variables |
 //! | [`script`] | the bash, zsh and fish scripts |
+//! | [`order`] | natural sorting of names |
+//! | [`sandbox`] | advice when a sandbox refuses an operation |
 //!
 //! Callers install the files, and supply dynamic candidates such as node names.
 

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use clap::CommandFactory;
 use dynamo_node::cli::Cli;
-use dynamo_testkit::handout::{Handouts, Section};
+use dynamo_testkit::generated::{Generated, Section};
 
 const SUCCESS: (&str, &str) = ("0", "Success.");
 const INVALID: (&str, &str) =
@@ -271,8 +271,8 @@ const VERSION: &[Section] = &[
     Section::SeeAlso(&["dynamo-node-run"]),
 ];
 
-fn handouts() -> Handouts {
-    Handouts {
+fn generated() -> Generated {
+    Generated {
         command: Cli::command(),
         sections: |page| {
             let sections = match page {
@@ -292,11 +292,11 @@ fn handouts() -> Handouts {
 
 #[test]
 fn man_pages_and_completions_are_current() {
-    handouts().compare(Path::new(env!("CARGO_MANIFEST_DIR")));
+    generated().compare(Path::new(env!("CARGO_MANIFEST_DIR")));
 }
 
 #[test]
 #[ignore = "needs mandoc, zsh and fish"]
 fn man_pages_and_completions_are_valid() {
-    handouts().check();
+    generated().check();
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::CommandFactory;
-use dynamo_testkit::handout::{Handouts, Section};
+use dynamo_testkit::generated::{Generated, Section};
 use dynamo_top::cli::Cli;
 
 const SECTIONS: &[Section] = &[
@@ -202,17 +202,17 @@ const SECTIONS: &[Section] = &[
     Section::SeeAlso(&["dynamo-ctl", "dynamo-node", "dynamo(7)"]),
 ];
 
-fn handouts() -> Handouts {
-    Handouts { command: Cli::command(), sections: |_| SECTIONS.to_vec(), pages: Vec::new() }
+fn generated() -> Generated {
+    Generated { command: Cli::command(), sections: |_| SECTIONS.to_vec(), pages: Vec::new() }
 }
 
 #[test]
-fn handouts_are_fresh() {
-    handouts().compare(Path::new(env!("CARGO_MANIFEST_DIR")));
+fn man_pages_and_completions_are_fresh() {
+    generated().compare(Path::new(env!("CARGO_MANIFEST_DIR")));
 }
 
 #[test]
 #[ignore = "needs mandoc, zsh and fish"]
-fn handouts_are_understood_by_mandoc_and_the_shells() {
-    handouts().check();
+fn man_pages_and_completions_are_understood_by_mandoc_and_the_shells() {
+    generated().check();
 }
