@@ -76,7 +76,8 @@ fn links_and_paths_exist() {
 
 #[test]
 fn broken_references_are_detected() {
-    let (readme, files) = (Path::new(ROOT).join("README.md"), files());
+    let readme = Path::new(ROOT).join("README.md");
+    let files = files();
     for text in
         ["[a](no.md)", "[a](#no)", "[no_test](dynamo-ctl/tests/docs.rs)", "`shared/no`", "`no/lib.rs`"]
     {
@@ -92,10 +93,12 @@ fn every_spelling_of_a_command_has_a_man_page() {
         let prose = without_code_blocks(&text);
         let lines = text.split("dynamo-ctl ").skip(1).filter_map(|rest| rest.split(['`', '\n']).next());
         for line in lines.chain(prose.split('`').skip(1).step_by(2)) {
-            let (mut command, mut page) = (&root, "dynamo-ctl".to_owned());
+            let mut command = &root;
+            let mut page = "dynamo-ctl".to_owned();
             for word in line.split_whitespace() {
                 let Some(child) = command.find_subcommand(word) else { break };
-                (command, page) = (child, format!("{page}-{word}"));
+                command = child;
+                page = format!("{page}-{word}");
             }
             assert!(Path::new(&format!("{ROOT}/man/{page}.1")).exists(), "{}: `{line}`", file.display());
         }

@@ -200,7 +200,10 @@ impl<'a> Plan<'a> {
                 Directive::Either(code) => plan.either = Some(*code),
                 Directive::ReadOnly if plan.schedule == Schedule::Main => plan.schedule = Schedule::ReadOnly,
                 Directive::Background => plan.schedule = Schedule::Background,
-                Directive::Stop => (plan.schedule, plan.is_stopped) = (Schedule::LongRunning, true),
+                Directive::Stop => {
+                    plan.schedule = Schedule::LongRunning;
+                    plan.is_stopped = true;
+                }
                 Directive::Skip => plan.is_skipped = true,
                 Directive::ReadOnly | Directive::Alone | Directive::Setup(_) => {}
             }
@@ -311,7 +314,8 @@ fn split_by_schedule(steps: Steps<'_>, schedule: Schedule) -> (Steps<'_>, Steps<
 
 /// Runs commands one after the other, with no setup between them. Returns what went wrong.
 pub(super) fn run_in_order(lab: Lab, steps: &[Step]) -> String {
-    let (rules, runner) = (Rules::load(), Runner { lab, failures: Mutex::default() });
+    let rules = Rules::load();
+    let runner = Runner { lab, failures: Mutex::default() };
     for step in steps {
         let plan = Plan { before: Vec::new(), after: Vec::new(), code: step.code, ..Plan::of(&rules, step) };
         if !plan.is_skipped {
@@ -324,7 +328,8 @@ pub(super) fn run_in_order(lab: Lab, steps: &[Step]) -> String {
 #[test]
 fn every_example_does_what_it_shows() {
     let rules = Rules::load();
-    let (manual, readme) = (manual_examples(), [steps(README), steps(TUTORIAL), steps(GUIDES)].concat());
+    let manual = manual_examples();
+    let readme = [steps(README), steps(TUTORIAL), steps(GUIDES)].concat();
     assert!(
         manual.len() > 200 && readme.len() > 20,
         "too few examples were found: {}, {}",

@@ -11,7 +11,8 @@ use dynamo_testkit::{Lab, await_until, own_network, wait::TIMEOUT};
 #[test]
 fn setup_backup_and_operations_guides_work() {
     let hosts = FakeHosts::new();
-    let (first, later) = (steps(FIRST_CLUSTER), [steps(BACKUP), steps(OPERATIONS)].concat());
+    let first = steps(FIRST_CLUSTER);
+    let later = [steps(BACKUP), steps(OPERATIONS)].concat();
     assert!(first.len() > 10 && later.len() > 25, "a page has lost its commands");
     first.iter().for_each(|step| hosts.follow(step));
     let key = fs::read_to_string(hosts.lab.path().join("admin/authority/ca.key")).unwrap();

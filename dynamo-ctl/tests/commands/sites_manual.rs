@@ -8,7 +8,8 @@ use crate::examples::run_in_order;
 
 #[test]
 fn the_examples_of_the_page_work_on_three_zones() {
-    let (lab, mut steps) = (Lab::new(), steps(SITES));
+    let lab = Lab::new();
+    let mut steps = steps(SITES);
     assert!(steps.iter().any(|step| step.output == ["milk"]), "{steps:?}");
     // `examples.txt` skips what starts with `dynamo-node dev`, but these cut and heal the zone.
     steps.iter_mut().for_each(|step| step.command.insert_str(0, "env "));

@@ -8,7 +8,8 @@ use crate::examples::run_in_order;
 
 #[test]
 fn the_examples_of_the_page_print_what_it_shows() {
-    let (lab, steps) = (Lab::new(), steps(TYPES));
+    let lab = Lab::new();
+    let steps = steps(TYPES);
     assert!(steps.iter().any(|step| step.output == ["bread", "milk"]), "{steps:?}");
     let _cluster = lab.dev(&["--partitions", "8"]);
     let failures = run_in_order(lab, &steps);

@@ -35,7 +35,8 @@ fn check(input: &[u8]) {
     let mut manifest =
         if given.is_empty() { MANIFEST.into() } else { String::from_utf8_lossy(given).into_owned() };
     let mut layers = [(1, first), (2, second)].map(|(number, text)| {
-        let (hash, packed) = (blake3::hash(text).to_hex(), gzip(text));
+        let hash = blake3::hash(text).to_hex();
+        let packed = gzip(text);
         manifest = manifest.replace(&format!("@{number}"), &hash);
         manifest = manifest.replace(&format!("#{number}"), &blake3::hash(&packed).to_hex());
         let path = dir.join(format!("layers/{hash}.jsonl.gz"));
@@ -80,8 +81,8 @@ fn check(input: &[u8]) {
 }
 
 fn seeds() -> Vec<Vec<u8>> {
-    let (base, delta) =
-        (EXPORT[1..4].join("\n"), format!("{{\"gone\":{{\"utf8\":\"a\"}}}}\n{}\n", EXPORT[3]));
+    let base = EXPORT[1..4].join("\n");
+    let delta = format!("{{\"gone\":{{\"utf8\":\"a\"}}}}\n{}\n", EXPORT[3]);
     let inputs = [
         [MANIFEST, EXPORT[3], "", "", ""],
         ["", &base, &delta, "\0\x14\x01", ""],

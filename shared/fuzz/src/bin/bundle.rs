@@ -25,7 +25,9 @@ static VALID: LazyLock<NodeBundle> = LazyLock::new(|| {
     let ca = Authority::create(ClusterId(1), Window::days_from(NOW, 9)).unwrap();
     let subject = Subject::Node { node: NodeId(1), name: "a".parse().unwrap() };
     let issued = ca.issue(&subject, Window::days_from(NOW, 1)).unwrap();
-    let (ca, certificate, key) = (ca.certificate_pem().to_owned(), issued.certificate_pem, issued.key_pem);
+    let ca = ca.certificate_pem().to_owned();
+    let certificate = issued.certificate_pem;
+    let key = issued.key_pem;
     NodeBundle { ca, certificate, key, ..NodeBundle::parse(SHORT).unwrap() }
 });
 

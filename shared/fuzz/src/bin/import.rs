@@ -93,7 +93,8 @@ fn compressed(flags: usize, cut: usize, bytes: &[u8]) {
         return;
     }
     let pack = [gzip, zstd][flags / OPTIONS.len() % 2];
-    let (first, second) = (pack(bytes), pack(b"\n"));
+    let first = pack(bytes);
+    let second = pack(b"\n");
     assert_eq!(imported(read(flags, &first)), imported(read(flags, bytes)));
     // A cut between two frames leaves a valid file.
     if (1..second.len()).contains(&cut) && cut != 12 {

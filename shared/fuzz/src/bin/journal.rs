@@ -18,7 +18,8 @@ const START_BYTES: usize = 13;
 
 /// The entries of an empty database. A directory has no contents.
 static DATABASE: LazyLock<Vec<(PathBuf, Option<Vec<u8>>)>> = LazyLock::new(|| {
-    let (dir, mut entries) = (scratch(), Vec::new());
+    let dir = scratch();
+    let mut entries = Vec::new();
     replay(&dir, b"new");
     fs::remove_file(path(&dir, 0)).unwrap();
     let mut pending = vec![dir.join("db")];
@@ -39,11 +40,13 @@ struct Batch<'a> {
 /// Each line of the two texts is a batch, and each word of it a value whose key is its position.
 fn check(input: &[u8]) {
     let [older, newer, edits] = parts(input);
-    let (mut journals, mut batches) = ([Vec::new(), Vec::new()], Vec::new());
+    let mut journals = [Vec::new(), Vec::new()];
+    let mut batches = Vec::new();
     for (journal, text) in [older, newer].into_iter().enumerate() {
         for line in text.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).take(4) {
             let values: Vec<_> = line.splitn(3, |byte| *byte == b' ').collect();
-            let (start, bytes) = (journals[journal].len(), encode(100 + 3 * batches.len() as u64, &values));
+            let start = journals[journal].len();
+            let bytes = encode(100 + 3 * batches.len() as u64, &values);
             journals[journal].extend(&bytes);
             batches.push(Batch { journal, start, bytes, values });
         }
@@ -102,7 +105,8 @@ fn encode(number: u64, values: &[&[u8]]) -> Vec<u8> {
             [&[2, 0, 0][..], &1_u64.to_le_bytes(), &[1, 0], &length, &length, &[key], value].concat(),
         );
     }
-    let (count, checksum) = ((values.len() as u32).to_le_bytes(), xxh3_64(&items).to_le_bytes());
+    let count = (values.len() as u32).to_le_bytes();
+    let checksum = xxh3_64(&items).to_le_bytes();
     [&[1][..], &count, &number.to_le_bytes(), &items, &[3], &checksum, b"FJL\x03"].concat()
 }
 

@@ -8,7 +8,8 @@ libfuzzer_sys::fuzz_target!(init: dynamo_fuzz::write_seeds(seeds), |input: &[u8]
 
 fn check(input: &[u8]) {
     let [mode, sent @ ..] = input else { return };
-    let (size, is_authenticated) = (usize::from(mode / 2) + 1, mode % 2 == 1);
+    let size = usize::from(mode / 2) + 1;
+    let is_authenticated = mode % 2 == 1;
     let whole = decode([sent].into_iter(), is_authenticated);
     assert_eq!(decode(sent.chunks(size), is_authenticated), whole, "the size of reads does not matter");
     let (commands, _) = whole;

@@ -90,7 +90,8 @@ fn bundle(protocol: Protocol, bytes: &[u8]) {
 
 fn frames(_: Protocol, bytes: &[u8]) {
     let read = |size| {
-        let (mut decoder, mut written) = (FrameDecoder::new(256), Default::default());
+        let mut decoder = FrameDecoder::new(256);
+        let mut written = Default::default();
         let end = bytes.chunks(size).try_for_each(|piece| {
             decoder.push(piece);
             while let Some(frame) = decoder.next_frame()? {

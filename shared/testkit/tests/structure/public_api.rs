@@ -38,7 +38,8 @@ fn implemented_type(line: &str) -> &str {
 
 #[test]
 fn the_public_api_is_the_recorded_one() {
-    let (current, file) = (LIBRARIES.map(public_items).concat(), workspace().join(RECORDED));
+    let current = LIBRARIES.map(public_items).concat();
+    let file = workspace().join(RECORDED);
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&file, current.join("\n") + "\n").unwrap();
     }

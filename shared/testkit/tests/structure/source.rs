@@ -35,7 +35,8 @@ pub(crate) fn workspace() -> PathBuf {
 /// The root comes first. Items with one of the `skipped` attributes are left out.
 pub(crate) fn modules(directory: &str, skipped: &[&str]) -> Vec<Module> {
     let source = workspace().join(directory).join("src");
-    let (mut modules, mut pending) = (Vec::new(), vec![Vec::<String>::new()]);
+    let mut modules = Vec::new();
+    let mut pending = vec![Vec::<String>::new()];
     while let Some(path) = pending.pop() {
         let base = source.join(path.join("/"));
         let files = [base.with_extension("rs"), base.join("mod.rs"), base.join("lib.rs")];
