@@ -279,7 +279,10 @@ impl System {
 
     /// Returns the sessions from [`Self::take_sessions`] to the pool.
     pub(crate) fn return_sessions(&mut self, sessions: Vec<WorkerSession>) {
-        self.sessions.splice(..0, sessions);
+        // Dynamo's Redis port closes a connection after ten idle minutes, and other systems' turns can take longer.
+        if !matches!(self.connections, Connections::Redis(_)) {
+            self.sessions.splice(..0, sessions);
+        }
     }
 }
 
