@@ -36,8 +36,10 @@ pub(super) const INTERFACES: [(&str, SystemKind); 2] =
 /// The length of the unmeasured turn that fills the caches, and has each Rust client connect to every node.
 const WARM_UP_MAX: Duration = Duration::from_secs(4);
 
-/// Cassandra is warm once its last few turns together are less than 3% faster than as many before.
-const LEVEL_TURNS: usize = 3;
+/// Cassandra is warm once its last two minutes are less than 3% faster than the two before. Its rate is too noisy
+/// for a shorter comparison.
+const LEVEL_TURN: Duration = Duration::from_secs(20);
+const LEVEL_TURNS: usize = 6;
 const LEVEL_GAIN: f64 = 1.03;
 
 /// A replica fails under load, this long after the turn has begun.
@@ -149,11 +151,11 @@ impl Cluster {
             }
             return Ok(());
         }
-        // The JVM compiles its code for minutes.
-        for mix in mixes {
+        // The JVM compiles its code for minutes. The mix that is measured first comes last.
+        for mix in mixes.into_iter().rev() {
             let mut rates = Vec::new();
             while !is_level(&rates) {
-                rates.push(self.turn(0, mix, options.duration, None).await?.figures().per_second);
+                rates.push(self.turn(0, mix, LEVEL_TURN, None).await?.figures().per_second);
             }
             let rates: Vec<_> = rates.into_iter().map(rounded).collect();
             print_line(&format!(
@@ -278,9 +280,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_slow_turn_does_not_end_the_warm_up() {
-        let rates =
-            [500.0, 900.0, 1500.0, 1400.0, 2500.0, 3000.0, 3100.0, 3000.0, 2900.0, 3100.0, 3000.0, 3050.0];
-        assert_eq!((0..=rates.len()).find(|&turns| is_level(&rates[..turns])), Some(11));
+    fn a_short_plateau_does_not_end_the_warm_up() {
+        let rates = [&[1000.0; 2][..], &[2000.0; 8], &[3000.0; 20]].concat();
+        assert_eq!((0..=rates.len()).find(|&turns| is_level(&rates[..turns])), Some(22));
     }
 }
