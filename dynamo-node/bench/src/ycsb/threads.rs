@@ -107,7 +107,7 @@ impl Threads {
                 Role::Flush => true,
                 // These threads also wake only to look for work.
                 Role::Compaction => bytes > 0,
-                Role::Deletion => !cpu.is_zero(),
+                Role::Deletion => cpu > Duration::from_micros(100),
             };
             if is_active && let Some(activities) = &mut self.activities {
                 activities.push(Activity { period: period.clone(), role });

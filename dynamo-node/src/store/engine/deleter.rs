@@ -11,13 +11,19 @@ use std::ops::RangeInclusive;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::live_files::journal_path;
 
 /// With [`PAUSE`], this frees up to 130 MiB a second.
 const STEP_BYTES: u64 = 2 * 1024 * 1024;
 const PAUSE: Duration = Duration::from_millis(15);
+
+/// A deleted file stays whole this long, so that a program such as `tar` can finish reading it.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// How often waiting files are checked while none is due.
+const POLL: Duration = Duration::from_millis(500);
 
 /// A file that would exceed these limits is freed at once.
 const WAITING_BYTES_MAX: u64 = 1024 * 1024 * 1024;
@@ -56,6 +62,7 @@ struct Obsolete {
     bytes: u64,
     /// Alive while the engine may read the file. That it has no name is not enough: an operator may have removed it.
     in_use: Weak<PathBuf>,
+    unused_since: Option<Instant>,
     is_unlink_durable: bool,
 }
 
@@ -105,7 +112,14 @@ impl Deleter {
         // Concurrent compactions notice each other's input.
         let is_new = queue.waiting.iter().all(|file| file.path != path);
         if queue.mode == Mode::Gradual && bytes > STEP_BYTES && has_room && is_new {
-            queue.waiting.push_back(Obsolete { file, path, bytes, in_use, is_unlink_durable: false });
+            queue.waiting.push_back(Obsolete {
+                file,
+                path,
+                bytes,
+                in_use,
+                unused_since: None,
+                is_unlink_durable: false,
+            });
             self.changed.notify_one();
         }
     }
@@ -137,16 +151,20 @@ impl Deleter {
                 return;
             }
             drop(queue);
-            self.step();
-            std::thread::sleep(PAUSE);
+            let pause = if self.step(Instant::now()) { PAUSE } else { POLL };
+            drop(self.changed.wait_timeout_while(self.lock(), pause, |queue| queue.mode != Mode::Closed));
         }
     }
 
-    /// Shrinks the oldest file that the engine has let go of.
-    fn step(&self) {
+    /// Shrinks the oldest file whose grace period has ended. Returns whether there was one.
+    fn step(&self, now: Instant) -> bool {
         let mut queue = self.lock();
-        let unused = queue.waiting.iter().position(|file| file.in_use.strong_count() == 0);
-        let Some(mut file) = unused.and_then(|at| queue.waiting.remove(at)) else { return };
+        for file in queue.waiting.iter_mut().filter(|file| file.in_use.strong_count() == 0) {
+            file.unused_since.get_or_insert(now);
+        }
+        let is_due = |file: &Obsolete| file.unused_since.is_some_and(|since| now >= since + GRACE);
+        let due = queue.waiting.iter().position(is_due);
+        let Some(mut file) = due.and_then(|at| queue.waiting.remove(at)) else { return false };
         drop(queue);
         // After an error, closing the file frees the rest.
         if file.shrink().is_ok() && file.bytes > 0 {
@@ -155,6 +173,7 @@ impl Deleter {
                 queue.waiting.push_front(file);
             }
         }
+        true
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue> {
@@ -192,8 +211,6 @@ fn release(mut queue: MutexGuard<'_, Queue>, mode: Mode) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
     use byteview::ByteView;
     use shared::level::Durability;
 
@@ -240,6 +257,14 @@ mod tests {
         wait_until("the table stays", || !table.exists());
     }
 
+    /// Takes one step after the grace period of the files that are unused now.
+    fn step(engine: &Engine) {
+        let now = Instant::now();
+        if !engine.deleter.step(now) {
+            engine.deleter.step(now + GRACE);
+        }
+    }
+
     fn len(file: &File) -> u64 {
         file.metadata().unwrap().len()
     }
@@ -258,8 +283,12 @@ mod tests {
         let observed = File::open(&table).unwrap();
         let whole = len(&observed);
         compact(&engine, &table);
+        let deleted = Instant::now();
+        engine.deleter.step(deleted);
+        engine.deleter.step(deleted + GRACE / 2);
+        assert_eq!(len(&observed), whole, "another program may still be reading it");
         for steps in 1..=4 {
-            engine.deleter.step();
+            step(&engine);
             assert_eq!(len(&observed), whole.saturating_sub(steps * STEP_BYTES));
         }
         drop(observed);
@@ -274,7 +303,7 @@ mod tests {
         std::fs::hard_link(&table, &snapshot).unwrap();
         let before = std::fs::read(&snapshot).unwrap();
         compact(&engine, &table);
-        engine.deleter.step();
+        step(&engine);
         assert!(std::fs::read(&snapshot).unwrap() == before);
         assert_eq!(held(dir.path()), 0);
     }
@@ -289,10 +318,10 @@ mod tests {
         let scan = engine.range(Space::Objects, ..);
         engine.compact_all(Space::Objects).unwrap();
         std::fs::remove_file(&table).unwrap();
-        engine.deleter.step();
+        step(&engine);
         assert_eq!(len(&observed), whole);
         assert_eq!(scan.map(Result::unwrap).count(), 7 * 16);
-        engine.deleter.step();
+        step(&engine);
         assert_eq!(len(&observed), whole - STEP_BYTES);
     }
 
@@ -308,7 +337,7 @@ mod tests {
         let whole = len(&observed);
         assert_eq!(engine.missing_journal(), None);
         engine.check_journals();
-        engine.deleter.step();
+        step(&engine);
         assert_eq!(len(&observed), whole - STEP_BYTES);
     }
 
@@ -323,7 +352,7 @@ mod tests {
         let whole = len(&observed);
         std::fs::remove_file(&journal).unwrap();
         engine.check_journals();
-        engine.deleter.step();
+        step(&engine);
         assert_eq!(len(&observed), whole);
     }
 
