@@ -125,6 +125,7 @@ impl Engine {
     fn run_compaction(
         &self,
         space: Space,
+
         compact: impl FnOnce(&AnyTree) -> Result<(), fjall::LsmError>,
     ) -> EngineResult<bool> {
         let tree = &*self.tree(space);
@@ -138,13 +139,8 @@ impl Engine {
         compactions.running.fetch_sub(1, Relaxed);
         compacted?;
         drop_old_versions(tree)?;
-        let after = tree.current_version();
-        let has_changed = after.id() != before.id();
+        let has_changed = tree.current_version().id() != before.id();
         if has_changed {
-            let kept: BTreeSet<TableId> = after.iter_tables().map(Table::id).collect();
-            for table in before.iter_tables().filter(|table| !kept.contains(&table.id())) {
-                self.deleter.add_table(&table.path);
-            }
             compactions.ended.fetch_add(1, Relaxed);
             compactions
                 .ended_us

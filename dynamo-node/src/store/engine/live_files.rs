@@ -114,7 +114,7 @@ impl Engine {
     }
 }
 
-pub(super) fn journal_path(database: &Path, number: u64) -> PathBuf {
+fn journal_path(database: &Path, number: u64) -> PathBuf {
     database.join(format!("{number}.jnl"))
 }
 

@@ -25,7 +25,6 @@
 //! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
 //! | `journal` | the batch format and its checksum |
 //! | `journal_gc` | the rule by which journals are deleted |
-//! | `deleter` | a table's readers share `Table::path`, which outlives the unlink; a journal is counted until it is unlinked, and is not read while the database is open |
 //! | `live_files` | `Config::descriptor_table` and its keys; journals are numbered consecutively; reads work in a poisoned database |
 //! | `log_capture` | workers log fatal errors |
 //! | `store::recovery` | the paths `<N>.jnl` and `keyspaces/<id>`; journals are padded with zeros |
@@ -36,7 +35,6 @@ mod compression;
 pub(super) mod contents;
 pub(super) mod counts;
 mod database;
-mod deleter;
 mod error;
 mod filler;
 pub(super) mod flush;
@@ -77,7 +75,6 @@ pub(crate) use strategy::LEVEL0_TABLES;
 use crate::diagnostics::failed_tasks::Failing;
 use compaction::Compactions;
 use database::{Database, Handle};
-use deleter::Deleter;
 use journal_gc::JournalGc;
 use live_files::LiveFiles;
 use throttle::Throttle;
@@ -104,7 +101,6 @@ pub(crate) struct Engine {
     live_files: Mutex<LiveFiles>,
     /// The capacity of the descriptor cache.
     descriptors_max: usize,
-    pub(crate) deleter: Deleter,
     pub(crate) throttle: Arc<Throttle>,
     /// The store's background work that is failing.
     pub(crate) failing: Failing,
@@ -133,7 +129,6 @@ impl Engine {
             tracing::warn!(%error, "cannot update the storage engine's options; will retry at the next start");
         }
         let database = Database::open(path, cache_bytes, workers, &throttle)?;
-        let descriptors_max = super::files::cached_max();
         Ok(Self {
             journal_gc: JournalGc::new(database.fjall.seqno()),
             journals: database.fjall.journal_count().into(),
@@ -142,8 +137,7 @@ impl Engine {
             path: path.to_owned(),
             compactions: Compactions::default(),
             live_files: Mutex::new(LiveFiles::of(path)?),
-            descriptors_max,
-            deleter: Deleter::new(descriptors_max),
+            descriptors_max: super::files::cached_max(),
             throttle,
             failing: Failing::default(),
             #[cfg(test)]
@@ -296,14 +290,9 @@ impl Engine {
         Ok(committed?)
     }
 
-    /// Ensures that the next flush lets the engine delete old journals. See [`journal_gc`]. The [`deleter`] then
-    /// frees them.
+    /// Ensures that the next flush lets the engine delete old journals. See [`journal_gc`].
     pub(crate) fn check_journals(&self) {
-        // In this order, a rotation in between makes `oldest` too low, which is safe.
-        let active = self.live_files.lock().unwrap_or_else(PoisonError::into_inner).journal;
         let journals = self.db().fjall.journal_count();
-        let oldest = (active + 1).saturating_sub(journals as u64);
-        self.deleter.track_journals(&self.path, oldest..=active);
         self.journals.store(journals, Relaxed);
         if journals > 1 {
             self.journal_gc.check(|space| self.tree(space).get_highest_seqno());

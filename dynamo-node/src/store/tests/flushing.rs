@@ -112,7 +112,7 @@ fn compacted_tables_are_deleted_and_hard_links_stay_intact() {
 }
 
 #[test]
-fn another_program_can_finish_reading_a_table_that_was_just_deleted() {
+fn a_deleted_table_stays_readable_through_an_open_descriptor() {
     let dir = fresh_dir();
     let fixture = open_throttled(dir.path());
     let engine = &fixture.store.state.engine;
@@ -123,7 +123,7 @@ fn another_program_can_finish_reading_a_table_that_was_just_deleted() {
     let before = fs::read(&table).unwrap();
 
     engine.compact_all(Space::Objects).unwrap();
-    await_condition("the table is deleted", || !table.exists());
+    await_condition("only the reader has the table", || !table.exists() && deleted_but_open(dir.path()) == 1);
     let mut after = Vec::new();
     reader.read_to_end(&mut after).unwrap();
     assert!(after == before, "{} of {} bytes are left", after.len(), before.len());
