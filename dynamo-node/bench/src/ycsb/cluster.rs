@@ -168,6 +168,15 @@ impl Cluster {
         Ok(())
     }
 
+    /// Below saturation, Cassandra runs other code, which the JVM has yet to compile.
+    pub(super) async fn warm_up_at(&mut self, rate: u32, options: &Options) -> Result<(), BoxError> {
+        if self.kind == Kind::Cassandra {
+            let mix = Mix { get_percent: MIXES[0], keys: options.keys };
+            self.turn(0, mix, options.latency_duration / 2, Some(rate)).await?;
+        }
+        Ok(())
+    }
+
     async fn settle(&mut self) -> ThreadUsage {
         self.threads.during(Cost::when_idle(|| Cost::of(&self.processes), Duration::MAX)).await.1
     }

@@ -36,9 +36,10 @@ const VALUE_BYTES: u16 = 1024;
 /// The percentage of gets in mixes A and B. Latency is measured with the first.
 const MIXES: [u8; 2] = [50, 95];
 
-/// The loads of the latency table and of the chart's other points, as multiples of etcd's rate.
+/// The loads of the latency table and of the chart's other points, as multiples of etcd's rate. At the lowest, every
+/// system has CPU to spare.
 const TABLE_LOAD: f64 = 0.5;
-const CHART_LOADS: [f64; 2] = [0.8, 1.5];
+const CHART_LOADS: [f64; 2] = [0.25, 1.5];
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -154,6 +155,9 @@ impl Run<'_> {
         }
         self.base_rate = self.base_rate.or_else(|| self.etcd_or_slowest_rate());
         if !options.only_dynamo || options.chart.is_some() {
+            for cluster in &mut clusters {
+                cluster.warm_up_at(self.rate(TABLE_LOAD), options).await?;
+            }
             self.rounds(&mut clusters, 1, MIXES[0], Some(self.rate(TABLE_LOAD))).await?;
         }
         clusters.retain(|cluster| cluster.kind != Kind::Before);
