@@ -16,6 +16,7 @@ pub(super) enum Role {
     Writer,
     Flush,
     Compaction,
+    Deletion,
 }
 
 /// Background work between two samples.
@@ -28,7 +29,7 @@ pub(super) struct Activity {
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct ThreadUsage {
     pub(super) writer_cpu: Duration,
-    /// Of flushes and compactions.
+    /// Of flushes, compactions and deletions.
     pub(super) table_cpu: Duration,
     pub(super) compacted_bytes: u64,
     pub(super) flushes: u64,
@@ -106,6 +107,7 @@ impl Threads {
                 Role::Flush => true,
                 // These threads also wake only to look for work.
                 Role::Compaction => bytes > 0,
+                Role::Deletion => cpu > Duration::from_micros(100),
             };
             if is_active && let Some(activities) = &mut self.activities {
                 activities.push(Activity { period: period.clone(), role });
@@ -113,7 +115,7 @@ impl Threads {
             let none = ThreadUsage::default();
             used.add(match role {
                 Role::Writer => ThreadUsage { writer_cpu: cpu, ..none },
-                Role::Flush => ThreadUsage { table_cpu: cpu, ..none },
+                Role::Flush | Role::Deletion => ThreadUsage { table_cpu: cpu, ..none },
                 Role::Compaction => ThreadUsage { table_cpu: cpu, compacted_bytes: bytes, ..none },
             });
         }
@@ -126,6 +128,7 @@ fn role(name: &str) -> Option<Role> {
         "store-writer" => Some(Role::Writer),
         "store-flush" => Some(Role::Flush),
         "store-compact" | "store-reclaim" | "fjall:worker" => Some(Role::Compaction),
+        "store-delete" => Some(Role::Deletion),
         _ => None,
     }
 }

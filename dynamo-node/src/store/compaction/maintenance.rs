@@ -1,7 +1,7 @@
 //! The maintenance thread: triggers flushes, watches their progress and monitors free disk space.
 //!
-//! The writer wakes it every few megabytes, and it also runs once a second. It owns the flush, compaction and
-//! repair threads.
+//! The writer wakes it every few megabytes, and it also runs once a second. It owns the flush, compaction,
+//! repair and deletion threads.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -57,10 +57,11 @@ impl Maintenance {
             let _closing = Closing(state);
             let named = |name: &str| std::thread::Builder::new().name(name.to_owned());
             let repair = named("store-repair").spawn_scoped(threads, || state.repair());
+            let deleter = named("store-delete").spawn_scoped(threads, || state.engine.deleter.work());
             let compactors = (0..state.config.compaction_threads())
                 .map(|_| named("store-compact").spawn_scoped(threads, || state.compact()));
 
-            if let Some(error) = compactors.chain([repair]).find_map(Result::err) {
+            if let Some(error) = compactors.chain([repair, deleter]).find_map(Result::err) {
                 state.poison(format!("cannot start a store thread: {error}"));
             }
             self.watch(&mut Flusher::new(&state.engine, threads));
@@ -196,29 +197,39 @@ impl Maintenance {
     }
 }
 
-/// Stops the repair and compaction threads when dropped.
+/// Stops the repair, compaction and deletion threads when dropped.
 struct Closing<'a>(&'a StoreState);
 
 impl Drop for Closing<'_> {
     fn drop(&mut self) {
         self.0.repair.close();
         self.0.scheduler.close();
+        self.0.engine.deleter.close();
     }
 }
 
 impl StoreState {
     /// Whether the disk is so full that space must be reclaimed at once.
     fn needs_space(&self) -> bool {
-        let free = &self.counters.disk_free_bytes;
-        let used = &self.counters.disk_used_bytes;
-        free.load(Relaxed)
-            < used.load(Relaxed).min(AMPLE_BYTES).saturating_add(self.config.disk_free_bytes_min)
+        self.counters.disk_free_bytes.load(Relaxed) < self.ample_free_bytes()
+    }
+
+    fn ample_free_bytes(&self) -> u64 {
+        let used = self.counters.disk_used_bytes.load(Relaxed);
+        used.min(AMPLE_BYTES).saturating_add(self.config.disk_free_bytes_min)
+    }
+
+    /// Measures the free space. If it is scarce, deleted files are freed first, so that they refuse no write.
+    fn free_bytes(&self) -> rustix::io::Result<u64> {
+        let free = free_bytes(&self.dir)?;
+        let has_freed = self.engine.deleter.set_needs_space(free < self.ample_free_bytes());
+        if has_freed { free_bytes(&self.dir) } else { Ok(free) }
     }
 
     /// Updates the disk usage counters and the reserve.
     pub(crate) fn check_disk(&self) {
         let failing = &self.engine.failing;
-        let free = free_bytes(&self.dir);
+        let free = self.free_bytes();
         failing.track("read the free disk space", &free);
         if let Ok(free) = free {
             self.counters.disk_free_bytes.store(free, Relaxed);

@@ -125,7 +125,6 @@ impl Engine {
     fn run_compaction(
         &self,
         space: Space,
-
         compact: impl FnOnce(&AnyTree) -> Result<(), fjall::LsmError>,
     ) -> EngineResult<bool> {
         let tree = &*self.tree(space);
@@ -139,8 +138,13 @@ impl Engine {
         compactions.running.fetch_sub(1, Relaxed);
         compacted?;
         drop_old_versions(tree)?;
-        let has_changed = tree.current_version().id() != before.id();
+        let after = tree.current_version();
+        let has_changed = after.id() != before.id();
         if has_changed {
+            let kept: BTreeSet<TableId> = after.iter_tables().map(Table::id).collect();
+            for table in before.iter_tables().filter(|table| !kept.contains(&table.id())) {
+                self.deleter.add(&table.path);
+            }
             compactions.ended.fetch_add(1, Relaxed);
             compactions
                 .ended_us
@@ -178,7 +182,7 @@ impl Engine {
             let used: BTreeSet<TableId> =
                 keyspace.tree.current_version().iter_tables().map(Table::id).collect();
             for table in tables.filter(|table| !used.contains(table)) {
-                match std::fs::remove_file(TableFiles::of(&keyspace.tree).path(table)) {
+                match std::fs::remove_file(TableFiles::of(&keyspace.tree, &self.deleter.opens).path(table)) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
                     _ => {}
                 }

@@ -9,6 +9,7 @@ use fjall::config::{CompressionPolicy, PartitioningPolicy};
 use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
 
 use super::EngineResult;
+use super::open_counts::OpenCounts;
 use super::strategy::{WORKERS_TABLE_BYTES, workers_threshold};
 use super::throttle::{Throttle, ThrottleFactory};
 use super::writeback::TableFiles;
@@ -29,6 +30,7 @@ impl Database {
         cache_bytes: u64,
         workers: usize,
         throttle: &Arc<Throttle>,
+        opens: &Arc<OpenCounts>,
     ) -> EngineResult<Self> {
         let factories = Space::ALL
             .map(|_| Arc::new(ThrottleFactory { throttle: Arc::clone(throttle), files: OnceLock::new() }));
@@ -58,7 +60,12 @@ impl Database {
         let keyspaces = [objects?, hints?, index?];
 
         for (factory, keyspace) in factories.iter().zip(&keyspaces) {
-            factory.files.get_or_init(|| TableFiles::of(&keyspace.tree));
+            factory.files.get_or_init(|| TableFiles::of(&keyspace.tree, opens));
+        }
+        let tables = keyspaces.iter().map(|keyspace| keyspace.path().join("tables"));
+        if let Err(error) = tables.chain([path.to_owned()]).try_for_each(|directory| opens.watch(&directory))
+        {
+            tracing::info!(%error, "cannot watch the store's files with inotify; deleting them may delay writes");
         }
         Ok(Self { fjall, keyspaces })
     }

@@ -114,7 +114,7 @@ impl Engine {
     }
 }
 
-fn journal_path(database: &Path, number: u64) -> PathBuf {
+pub(super) fn journal_path(database: &Path, number: u64) -> PathBuf {
     database.join(format!("{number}.jnl"))
 }
 

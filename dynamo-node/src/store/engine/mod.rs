@@ -25,6 +25,7 @@
 //! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
 //! | `journal` | the batch format and its checksum |
 //! | `journal_gc` | the rule by which journals are deleted |
+//! | `deleter` | a file is created under its final name, and is opened once while it is written |
 //! | `live_files` | `Config::descriptor_table` and its keys; journals are numbered consecutively; reads work in a poisoned database |
 //! | `log_capture` | workers log fatal errors |
 //! | `store::recovery` | the paths `<N>.jnl` and `keyspaces/<id>`; journals are padded with zeros |
@@ -35,6 +36,7 @@ mod compression;
 pub(super) mod contents;
 pub(super) mod counts;
 mod database;
+mod deleter;
 mod error;
 mod filler;
 pub(super) mod flush;
@@ -45,6 +47,8 @@ mod journal_gc;
 mod live_files;
 mod log_capture;
 pub(super) mod manifest;
+#[cfg_attr(not(target_os = "linux"), path = "no_open_counts.rs")]
+mod open_counts;
 mod options;
 mod partitioning;
 mod prefetch;
@@ -75,6 +79,7 @@ pub(crate) use strategy::LEVEL0_TABLES;
 use crate::diagnostics::failed_tasks::Failing;
 use compaction::Compactions;
 use database::{Database, Handle};
+use deleter::Deleter;
 use journal_gc::JournalGc;
 use live_files::LiveFiles;
 use throttle::Throttle;
@@ -101,6 +106,7 @@ pub(crate) struct Engine {
     live_files: Mutex<LiveFiles>,
     /// The capacity of the descriptor cache.
     descriptors_max: usize,
+    pub(crate) deleter: Deleter,
     pub(crate) throttle: Arc<Throttle>,
     /// The store's background work that is failing.
     pub(crate) failing: Failing,
@@ -128,7 +134,9 @@ impl Engine {
         if let Err(error) = catch_panic(|| options::update(path, cache_bytes)) {
             tracing::warn!(%error, "cannot update the storage engine's options; will retry at the next start");
         }
-        let database = Database::open(path, cache_bytes, workers, &throttle)?;
+        let descriptors_max = super::files::cached_max();
+        let deleter = Deleter::new(descriptors_max);
+        let database = Database::open(path, cache_bytes, workers, &throttle, &deleter.opens)?;
         Ok(Self {
             journal_gc: JournalGc::new(database.fjall.seqno()),
             journals: database.fjall.journal_count().into(),
@@ -137,7 +145,8 @@ impl Engine {
             path: path.to_owned(),
             compactions: Compactions::default(),
             live_files: Mutex::new(LiveFiles::of(path)?),
-            descriptors_max: super::files::cached_max(),
+            descriptors_max,
+            deleter,
             throttle,
             failing: Failing::default(),
             #[cfg(test)]
@@ -167,7 +176,7 @@ impl Engine {
         if let Err(error) = compression::rewrite_options(&self.path, &ids) {
             tracing::warn!(%error, "cannot enable compression; will retry at the next start");
         }
-        let reopened = Database::open(&self.path, cache_bytes, WORKERS, &self.throttle);
+        let reopened = Database::open(&self.path, cache_bytes, WORKERS, &self.throttle, &self.deleter.opens);
         *slot = Some(reopened.inspect_err(|error| tracing::error!(%error, "cannot reopen the database"))?);
         Ok(())
     }
@@ -290,8 +299,11 @@ impl Engine {
         Ok(committed?)
     }
 
-    /// Ensures that the next flush lets the engine delete old journals. See [`journal_gc`].
+    /// Ensures that the next flush lets the engine delete old journals. See [`journal_gc`]. The [`deleter`] then
+    /// frees them.
     pub(crate) fn check_journals(&self) {
+        let active = self.live_files.lock().unwrap_or_else(PoisonError::into_inner).journal;
+        self.deleter.add(&live_files::journal_path(&self.path, active));
         let journals = self.db().fjall.journal_count();
         self.journals.store(journals, Relaxed);
         if journals > 1 {
