@@ -241,6 +241,7 @@ fn orphaned_nodes_are_stopped_by_the_next_run() {
     User::of(&lab, &cluster).put("k", "v");
     let left = [1, 2, 3].map(|n| cluster.pid(n));
     send(cluster.dev_pid(), Signal::KILL);
+    assert!(await_until(TIMEOUT, || !is_alive(cluster.dev_pid())));
     let again = lab.dev(&[]);
     assert!(await_until(TIMEOUT, || left.iter().all(|pid| !is_alive(*pid))));
     assert_eq!(User::of(&lab, &again).get("k"), ["v"]);
