@@ -52,7 +52,6 @@ enum Mode {
 struct WaitingFile {
     file: File,
     path: PathBuf,
-    bytes: u64,
     stage: Stage,
 }
 
@@ -85,12 +84,13 @@ impl Deleter {
         }
         let Ok(metadata) = path.metadata() else { return };
         let bytes = metadata.len();
-        let waiting_bytes: u64 = queue.waiting.iter().map(|file| file.bytes).sum();
+        // Journals grow after they are added.
+        let waiting_bytes: u64 = queue.waiting.iter().map(WaitingFile::bytes).sum();
         if bytes <= STEP_BYTES || waiting_bytes + bytes > WAITING_BYTES_MAX {
             return;
         }
         if let Ok(file) = File::options().write(true).open(path) {
-            queue.waiting.push_back(WaitingFile { file, path: path.to_owned(), bytes, stage: Stage::Named });
+            queue.waiting.push_back(WaitingFile { file, path: path.to_owned(), stage: Stage::Named });
             self.changed.notify_one();
         }
     }
@@ -140,7 +140,7 @@ impl Deleter {
         drop(queue);
         // Otherwise the file is closed, and the kernel frees it when its last name and reader are gone.
         let has_shrunk = self.is_unreachable(&file.file) && file.shrink().is_ok();
-        if has_shrunk && file.bytes > 0 {
+        if has_shrunk && file.bytes() > 0 {
             let mut queue = self.lock();
             if queue.mode == Mode::Gradual {
                 queue.waiting.push_front(file);
@@ -161,14 +161,17 @@ impl Deleter {
 }
 
 impl WaitingFile {
+    fn bytes(&self) -> u64 {
+        self.file.metadata().map_or(0, |metadata| metadata.len())
+    }
+
     fn shrink(&mut self) -> io::Result<()> {
         if self.stage != Stage::Shrinking {
             // Otherwise a power cut could bring back the name of a truncated file.
             File::open(self.path.parent().ok_or(io::ErrorKind::NotFound)?)?.sync_all()?;
             self.stage = Stage::Shrinking;
         }
-        self.bytes = self.file.metadata()?.len().saturating_sub(STEP_BYTES);
-        self.file.set_len(self.bytes)
+        self.file.set_len(self.bytes().saturating_sub(STEP_BYTES))
     }
 }
 
@@ -360,6 +363,21 @@ mod tests {
             delete_tables(&deleter, dir.path(), 100, bytes);
             assert_eq!(held(dir.path()).len(), expected);
         }
+    }
+
+    #[test]
+    fn a_journal_counts_with_the_size_to_which_it_has_grown() {
+        let dir = tempfile::tempdir().unwrap();
+        let deleter = Deleter::new(900);
+        for number in 0..10 {
+            let path = journal_path(dir.path(), number);
+            let journal = File::create(&path).unwrap();
+            journal.set_len(64 * MIB).unwrap();
+            deleter.add(&path);
+            journal.set_len(256 * MIB).unwrap();
+            std::fs::remove_file(&path).unwrap();
+        }
+        assert_eq!(held(dir.path()), [256 * MIB; 4]);
     }
 
     #[test]
