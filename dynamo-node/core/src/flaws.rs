@@ -142,4 +142,6 @@ pub struct Flaws {
     pub resets_taken_counters: bool,
     /// What was sent to a disconnected node is resent only after the backoff.
     pub ignores_reconnections: bool,
+    /// Catch-up waits for the hints of rows that the node no longer holds, while their owners are down (rule P7).
+    pub awaits_stranded_hints: bool,
 }

@@ -110,6 +110,11 @@ pub(super) struct Handoff {
     pub(super) delivered: u64,
     /// The number of hints that this leaving node must keep, because too few nodes can take them.
     pub(super) undeliverable: u64,
+    /// Whether the owner is waiting to hear that this node has no more hints for it.
+    pub(super) is_awaited: bool,
+    /// The number of hints that the owner need not wait for: it no longer holds their rows, and too many of the current
+    /// owners are down.
+    pub(super) stranded: u64,
     /// The time of the last progress.
     pub(super) last_progress_at: Instant,
     /// Set if the hints are being dropped instead of delivered.
@@ -138,6 +143,8 @@ impl Handoff {
             needs_another_pass: false,
             delivered: 0,
             undeliverable: 0,
+            is_awaited: false,
+            stranded: 0,
             last_progress_at: cx.now.monotonic,
             discard,
         };
@@ -320,11 +327,15 @@ impl Handoff {
         for target in &targets {
             tallies.await_node(target.node, target.fallback_for.unwrap_or(target.node));
         }
-        if leaves && tallies.verdict() == Verdict::Lost {
-            self.undeliverable += 1;
-            return Disposition::Keep;
-        }
-        Disposition::Send(targets, tallies)
+        let is_undeliverable = leaves && tallies.verdict() == Verdict::Lost;
+        // Sending it would stall this pass, and with it the owner's catch-up. A later pass sends it.
+        let is_stranded = self.is_awaited
+            && !view.is_holder(row, self.owner)
+            && !can_reach_quorum(view, &targets, &tallies)
+            && !flaw!(cx.config, awaits_stranded_hints);
+        self.undeliverable += u64::from(is_undeliverable);
+        self.stranded += u64::from(is_stranded);
+        if is_undeliverable || is_stranded { Disposition::Keep } else { Disposition::Send(targets, tallies) }
     }
 
     fn send(&self, cx: &mut Context<'_>, view: View<'_>, target: NodeId, replicate: Replicate) {
@@ -353,6 +364,7 @@ impl Handoff {
         if self.discard.is_some() {
             return;
         }
+        self.stranded = 0;
         let is_misrouted = |delivery: &Delivery| {
             view.placed(&delivery.row).epoch != delivery.epoch
                 || (!delivery.is_rerouted && view.state().is_lost(self.owner))
@@ -439,6 +451,17 @@ impl Handoff {
 
 fn as_owner(node: NodeId) -> Target {
     Target { node, fallback_for: None }
+}
+
+/// Whether the targets that are not down make a quorum.
+fn can_reach_quorum(view: View<'_>, targets: &[Target], tallies: &Tallies) -> bool {
+    let mut tallies = tallies.clone();
+    for target in targets {
+        if view.members.is_not_down(target.node) && !view.state().is_lost(target.node) {
+            tallies.count(target.node, target.fallback_for.unwrap_or(target.node));
+        }
+    }
+    tallies.verdict() == Verdict::Reached
 }
 
 /// The targets for a leaving node's hint: the owners, with a fallback for each that is down.

@@ -90,6 +90,7 @@ impl Hints {
                 let forgotten =
                     if was_dropped { &mut counters.dropped_records } else { &mut counters.hints_delivered };
                 *forgotten += u64::from(write_result.forgot);
+                self.of(owner).stranded = 0;
                 if let Some(handoff) = &mut self.of(owner).handoff {
                     handoff.forgotten(&row, write_result.forgot);
                     self.advance(cx, view, owner);
@@ -205,7 +206,10 @@ impl Hints {
     /// Recounts after a metadata change, which may reroute hints.
     pub(crate) fn metadata_changed(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.handoffs().for_each(|(_, handoff)| handoff.metadata_changed(view));
-        self.owners.values_mut().for_each(|hints| hints.undeliverable = 0);
+        for hints in self.owners.values_mut() {
+            hints.undeliverable = 0;
+            hints.stranded = 0;
+        }
         self.count.metadata_changed(cx);
     }
 
@@ -263,7 +267,9 @@ impl Hints {
         }
         for (&owner, hints) in &mut self.owners {
             if hints.needs_pass(view, owner) {
-                hints.handoff = Some(Handoff::new(owner, view, None, cx));
+                let mut handoff = Handoff::new(owner, view, None, cx);
+                handoff.is_awaited = hints.wants_reports;
+                hints.handoff = Some(handoff);
             }
         }
     }
@@ -305,7 +311,8 @@ impl Hints {
             }
         }
         for member in asking {
-            self.report(cx, view, member, count_of(member).unwrap_or(0));
+            let count = count_of(member).unwrap_or(0).saturating_sub(self.of(member).stranded);
+            self.report(cx, view, member, count);
         }
         if !counts.is_empty() {
             self.tick(cx, view);
@@ -338,7 +345,8 @@ impl Hints {
         let is_delivered = handoff.discard().is_none() && !handoff.needs_another_pass;
         if is_delivered {
             hints.undeliverable = handoff.undeliverable;
-            hints.last_pass = Some(Routing::of(view.state()));
+            hints.stranded = handoff.stranded;
+            hints.last_pass = (handoff.stranded == 0).then(|| Routing::of(view.state()));
             hints.may_exist = false;
         }
         hints.end_pass(cx.now, None);

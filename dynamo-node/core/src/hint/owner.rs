@@ -38,10 +38,12 @@ pub(super) struct OwnerHints {
     pub(super) age: Option<Age>,
     /// The running pass.
     pub(super) handoff: Option<Handoff>,
-    /// The routing at the end of the last complete pass.
+    /// The routing at the end of the last complete pass, unless that left stranded hints.
     pub(super) last_pass: Option<Routing>,
     /// On a leaving node, the hints that the last pass could not hand off.
     pub(super) undeliverable: u64,
+    /// The hints that the last pass found stranded. Zero after a deletion or a metadata change, which may outdate it.
+    pub(super) stranded: u64,
     /// The last finished `hint drop`.
     pub(super) finished_drop: Option<Discard>,
     /// Whether the owner is up again, and no pass has ended since.

@@ -3,10 +3,12 @@
 use dynamo_core::interface::message::{Body, Delta, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
+use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
 use shared::quorum::Quorum;
 use shared::wire::control::Command;
+use shared::wire::plan::Change;
 
 use super::{JOINER, KEY, is_replication, join, owners, release_all, sound_and_flawed, with_spare};
 
@@ -281,4 +283,48 @@ fn two_wiped_owners_do_not_count_each_other_as_sources() {
     t.node(3).start();
     t.settle();
     assert_eq!(t.node(1).get(KEY), ["milk"]);
+}
+
+/// The hint is for a row that the node no longer owns, and cannot be delivered while two of its new owners are down.
+#[test]
+fn a_rebuild_does_not_wait_for_a_stranded_hint() {
+    let script = |t: &mut Cluster| {
+        let keys: Vec<String> = (0..40).map(|key| format!("key-{key}")).collect();
+        let keys: Vec<String> = keys.into_iter().filter(|key| t.owners(key).contains(&1)).collect();
+        t.node(1).stop();
+        t.advance(8_000);
+        assert_eq!(t.puts(2, &keys), keys.len());
+        t.hold(|_, _, body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_)));
+        t.node(1).start();
+        t.advance(3_000);
+        let heavier = (2..=8).map(|node| Change::Weight { node: name(&format!("n{node}")), weight: 2 });
+        let change = t.change(2, heavier.collect()).unwrap();
+        assert!(t.await_operation(change));
+
+        let former_owner = t.world.machine(0).me.node;
+        let moved = keys.iter().find(|key| !t.owners(key).contains(&1)).unwrap();
+        let has_hint =
+            |node: &usize| t.world.machine(node - 1).disk.live.hinted(former_owner, &t.row(moved)).is_some();
+        let fallback = (2..=8).find(has_hint).unwrap();
+        let down: Vec<usize> = t.owners(moved).into_iter().filter(|&node| node != fallback).take(2).collect();
+        down.iter().for_each(|&node| t.node(node).stop());
+        t.node(1).wipe();
+        t.lose_held();
+        release_all(t);
+        t.node(1).start();
+        t.advance(60_000);
+        let intact = |key: &&String| {
+            t.owners(key).contains(&1) && down.iter().all(|node| !t.owners(key).contains(node))
+        };
+        let partition =
+            t.world.current_state().partitions.of(t.row(keys.iter().find(intact).unwrap()).token());
+        let is_rebuilt = !t.node(1).status().lacking.contains(&partition);
+
+        down.iter().for_each(|&node| t.node(node).start());
+        t.advance(60_000);
+        assert!((1..=8).all(|node| t.node(node).hints() == 0));
+        is_rebuilt
+    };
+    let setup = Setup { partitions: 64, ..Setup::of(8) };
+    assert_eq!(sound_and_flawed(setup, |flaws| flaws.awaits_stranded_hints = true, script), [true, false]);
 }
