@@ -61,6 +61,8 @@ pub struct Machine {
     pub clock: Clock,
     /// The simulated time at which its paused process resumes.
     pub frozen_until_us: u64,
+    /// The time to which the paused process's events are deferred. If the pause was extended, they are deferred again.
+    pub(crate) deferred_until_us: u64,
     /// Whether its node reports that it is unready because it leaves, so that a load balancer avoids it.
     pub is_departing: bool,
     /// The simulated time at which the node finishes its current input.
@@ -99,6 +101,7 @@ impl Machine {
             book: AddressBook::default(),
             clock,
             frozen_until_us: 0,
+            deferred_until_us: 0,
             is_departing: false,
             busy_until_us: 0,
             waiting: VecDeque::new(),

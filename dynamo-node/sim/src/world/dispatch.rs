@@ -35,7 +35,12 @@ impl World {
             {
                 request.timeout_ms = 0;
             }
-            self.queue.push(thaw_us, Event::Local { machine: position, incarnation, what });
+            // Events keep their order only if they all wait for the same time.
+            if machine.deferred_until_us <= self.now_us {
+                self.machine_mut(position).deferred_until_us = thaw_us;
+            }
+            let until_us = self.machine(position).deferred_until_us;
+            self.queue.push(until_us, Event::Local { machine: position, incarnation, what });
             return;
         }
         let is_called = matches!(what, Local::Next);

@@ -107,6 +107,7 @@ impl World {
         machine.node = None;
         machine.incarnation += 1;
         machine.frozen_until_us = 0;
+        machine.deferred_until_us = 0;
         machine.busy_until_us = 0;
         machine.waiting.clear();
         let forgotten = machine.disk.stop(how, rng);
