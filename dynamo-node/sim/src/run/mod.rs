@@ -438,6 +438,9 @@ impl Run {
         if let Some(message) = self.administrators.as_ref().and_then(|all| all.unfinished(world)) {
             return unstable(message.to_owned());
         }
+        if let Some(message) = world.joiner_awaiting_readmission() {
+            return unstable(message);
+        }
         let behind = world.member_with_stale_metadata().map(|message| (Check::OneRing, message));
         behind.or_else(|| world.former_member_that_serves().map(|message| (Check::StaysOut, message)))
     }

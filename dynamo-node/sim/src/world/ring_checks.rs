@@ -6,7 +6,7 @@ use std::sync::Arc;
 use dynamo_core::metadata::{ClusterMetadata, ClusterState, VersionId};
 use dynamo_core::record::row::Row;
 use dynamo_core::version::Dot;
-use shared::id::NodeId;
+use shared::id::{Name, NodeId};
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 use shared::wire::operation::{Operation, OperationState};
@@ -454,6 +454,25 @@ impl World {
                 return self.report_violation(Check::OldCopyLast, message);
             }
         }
+    }
+
+    /// Describes a dismissed joiner that has returned, and has yet to deliver its copies (rule P14).
+    pub fn joiner_awaiting_readmission(&self) -> Option<String> {
+        let state = self.current_state();
+        // If its join is staged, the operator decides when it returns.
+        let is_staged = |name: &Name| {
+            state.staged.iter().any(|staged| match &staged.change {
+                Change::Replace { by, .. } => by == name,
+                other => other.node() == name,
+            })
+        };
+        let joiner = self.machines.iter().find(|machine| {
+            machine.is_running()
+                && state.dismissal_of(machine.me.node).is_some()
+                && !is_staged(&machine.me.name)
+        });
+        let name = &joiner?.me.name;
+        Some(format!("{name} has returned after its dismissal, and is not readmitted"))
     }
 
     /// M5: describes a former member that still acts as a member, if any.
