@@ -114,7 +114,8 @@ impl World {
     /// Checks that a node records a data loss only if its disk was replaced since it last caught up, or it
     /// must quarantine.
     pub(super) fn check_data_loss_flag(&mut self, position: usize) {
-        let must_quarantine = self.missed_purges_while_dismissed(position);
+        let must_quarantine =
+            self.missed_purges_while_dismissed(position) || self.is_behind_readmitted_joiner(position);
         self.machine_mut(position).may_lack_data |= must_quarantine;
         let machine = self.machine(position);
         if !machine.may_lack_data {

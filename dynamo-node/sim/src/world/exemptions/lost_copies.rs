@@ -135,6 +135,27 @@ impl World {
         })
     }
 
+    /// Whether a readmitted joiner knows of a purge that no member remembers.
+    ///
+    /// > If every member that knew of such a purge was lost, the new owners quarantine their own records of the partition
+    /// > when it returns.
+    pub(in crate::world) fn is_behind_readmitted_joiner(&self, position: usize) -> bool {
+        let state = self.current_state();
+        let Some(change) = state.transition.as_ref().filter(|change| change.is_cancelled) else {
+            return false;
+        };
+        let is_forgotten = |partition| {
+            let epoch = |of: &Machine| of.disk.live.epochs.get(&partition).map_or(0, |epoch| epoch.raised);
+            let own = epoch(self.machine(position));
+            let knowing =
+                self.members().into_iter().map(|at| self.machine(at)).filter(|other| epoch(other) > own + 1);
+            let knowing: Vec<&Machine> = knowing.collect();
+            !knowing.is_empty() && knowing.iter().all(|other| !change.origin.contains_key(&other.me.node))
+        };
+        self.machines.iter().any(|machine| machine.is_destroyed)
+            && state.served_by(self.machine(position).me.node).any(is_forgotten)
+    }
+
     /// Whether every other disk has recovered its rows and its votes from any earlier loss.
     pub(crate) fn can_spare_disk(&self, victim: usize) -> bool {
         let is_recovered = |member: usize| {
