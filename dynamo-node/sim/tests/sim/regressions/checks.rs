@@ -1,19 +1,24 @@
 //! Correct behaviour that the checks must accept, and similar behaviour that they must reject.
 
-use dynamo_core::interface::message::Body;
+use dynamo_core::interface::message::{Body, Transfer};
 use dynamo_sim::check::catch_up::{Claim, Owners};
 use dynamo_sim::check::{Check, RunConditions, check};
 use dynamo_sim::client_workload::{ClientAction, ClientWorkload, Job};
 use dynamo_sim::history::WriteOutcome;
 use dynamo_sim::machine::name;
 use dynamo_sim::options::Options;
+use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
 use dynamo_sim::workload::Workload;
 use dynamo_sim::world::StepResult;
 use dynamo_sim::{Alarm, Cluster};
 use shared::id::NodeId;
 use shared::quorum::Quorum;
+use shared::wire::admin::Commit;
+use shared::wire::control::Command;
 use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
+use shared::wire::rpc::Answer;
 use shared::wire::update::{Expiry, Operation};
 
 const HOUR_MS: i64 = 3_600_000;
@@ -275,4 +280,61 @@ fn a_client_does_not_retry_on_nodes_that_are_cut_off() {
         t.world.coverage.times("request retried") - before
     });
     assert_eq!(retries.max(), Some(1));
+}
+
+#[test]
+fn a_pause_that_is_extended_keeps_the_order_of_inputs() {
+    let mut t = Cluster::with_setup(Setup { quorum: Quorum::new(1, 1, 1).unwrap(), ..Setup::of(1) });
+    let put = |t: &mut Cluster, value| t.node(1).begin_write(KEY, Some(value), RequestOptions::default());
+    t.node(1).freeze(20);
+    let first = put(&mut t, "milk");
+    t.advance(10);
+    t.node(1).freeze(20);
+    let second = put(&mut t, "eggs");
+    let siblings = [first, second].map(|call| match t.answer(call) {
+        Ok(Answer::Written(written)) => written.siblings,
+        other => panic!("{other:?}"),
+    });
+    assert_eq!(siblings, [1, 2]);
+}
+
+/// n2 learns a purge epoch as a joiner, and is dismissed. n3 then replaces the only member without learning that epoch.
+#[test]
+fn a_readmitted_joiner_with_a_forgotten_purge_epoch_excuses_a_quarantine() {
+    let setup = Setup { quorum: Quorum::new(1, 1, 1).unwrap(), spares: 2, partitions: 8, ..Setup::of(1) };
+    let t = &mut Cluster::with_setup(setup.with_purging());
+    let keys: Vec<String> = (0..30).map(|key| format!("key-{key}")).collect();
+    for key in &keys {
+        t.node(1).write(key, None, RequestOptions::default()).unwrap();
+    }
+    assert!(t.until(|t| keys.iter().all(|key| t.record(1, key).is_empty())));
+    t.puts(1, &keys);
+    let join = |node| vec![Change::Join { node: name(node), weight: 4, zone: None }];
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    let first = t.change(1, join("n2")).unwrap();
+    t.advance(2_000);
+    t.node(2).stop();
+    t.advance(8_000);
+    t.admin(1, Command::Cancel { operation: first }).unwrap();
+    assert!(t.await_operation(first));
+
+    t.hold(|_, to, body| to == 3 && matches!(body, Body::AntiEntropy(_) | Body::Purge(_)));
+    t.change(1, join("n3")).unwrap();
+    t.advance(1_000);
+    t.world.destroy(0);
+    t.lose_held();
+    super::release_all(t);
+    t.advance(8_000);
+    let plan = t.plan_for(3, PlanQuery::overriding());
+    let without_majority = Some(vec![Change::Remove { node: name("n1") }]);
+    t.admin(3, Command::Commit(Commit { plan, insist: true, without_majority })).unwrap();
+    assert!(t.until(|t| t.members() == [3]));
+    t.puts(3, &keys);
+
+    t.node(2).start();
+    assert!(t.world.joiner_awaiting_readmission().is_some());
+    t.advance(20_000);
+    assert_eq!(t.world.joiner_awaiting_readmission(), None);
+    assert!(!t.world.machine(2).disk.live.quarantined.is_empty());
+    assert_eq!(t.world.pending_violations, []);
 }
