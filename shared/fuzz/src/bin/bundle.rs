@@ -80,7 +80,7 @@ fn seeds() -> Vec<Vec<u8>> {
     let certificates =
         [&VALID.ca, &VALID.certificate].map(|text| (1, pem::parse(text).unwrap().into_contents()));
     let cluster_files = [
-        &include_str!("../../../compat/deployment.toml").replace("NETWORK", "192.0.2"),
+        &include_str!("../../../upgrade-tests/deployment.toml").replace("NETWORK", "192.0.2"),
         "name='c'\nreplicas=1\nnode.a.address='a.example:1'\nbucket.b={ttl='1d',quota_bytes='1GiB'}",
     ];
     let all = bundles.into_iter().chain(certificates).chain(cluster_files.map(|text| (2, text.into())));
