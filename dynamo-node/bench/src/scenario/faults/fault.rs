@@ -1,6 +1,7 @@
 //! The faults, and a cluster of one zone whose first node can have them.
 
 use std::fs;
+use std::iter;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::time::Duration;
@@ -84,10 +85,13 @@ impl Lan {
         let relay = Relay::start(Link::default(), HEALTHY)?;
         // An impaired link has this MTU. If it began with the fault, it would be a second fault.
         relay.drop_if(Packet::exceeds_mtu);
-        let impaired = attach(&rig, &relay, 1, IMPAIRED)?;
-        for node in 2..=nodes {
-            attach(&rig, &relay, node, HEALTHY)?;
+        // The stopped nodes' ports look free until the relay has bound them.
+        let advertised = (1..=nodes).map(|node| address_of(&rig, node)).collect::<Result<Vec<_>, _>>()?;
+        let free = iter::repeat_with(free_address).filter(|address| !advertised.contains(address));
+        for (node, listen) in (1..=nodes).zip(free) {
+            attach(&rig, &relay, node, listen)?;
         }
+        let impaired = *advertised.first().ok_or("the cluster has no nodes")?;
         let mut lan = Self { rig, relay, impaired };
         let rig = &mut lan.rig;
         let values = Values::new(VALUE_BYTES);
@@ -139,16 +143,22 @@ impl Drop for Lan {
     }
 }
 
-/// Moves a stopped node to a new port behind the relay. Returns the address that it still advertises.
-fn attach(rig: &Rig, relay: &Relay, node: usize, zone: &str) -> Result<SocketAddr, BoxError> {
-    let file = rig.cluster.path(node, "node.toml");
-    let listen = free_address();
-    let config = fs::read_to_string(&file)?;
+/// The address in a node's configuration.
+fn address_of(rig: &Rig, node: usize) -> Result<SocketAddr, BoxError> {
+    let config = fs::read_to_string(rig.cluster.path(node, "node.toml"))?;
     let address = config.lines().find_map(|line| line.strip_prefix("listen = "));
-    let advertised = address.ok_or("node.toml has no listen address")?.trim_matches('"').parse()?;
+    Ok(address.ok_or("node.toml has no listen address")?.trim_matches('"').parse()?)
+}
+
+/// Moves a stopped node to a new port behind the relay. It still advertises the old one. The first node is the impaired one.
+fn attach(rig: &Rig, relay: &Relay, node: usize, listen: SocketAddr) -> Result<(), BoxError> {
+    let advertised = address_of(rig, node)?;
+    let file = rig.cluster.path(node, "node.toml");
+    let config = fs::read_to_string(&file)?;
     fs::write(file, config.replacen("\nlisten = ", &format!("\nlisten = \"{listen}\"\nadvertise = "), 1))?;
+    let zone = if node == 1 { IMPAIRED } else { HEALTHY };
     relay.attach(&Node { advertised, listen, zone: zone.to_owned() })?;
-    Ok(advertised)
+    Ok(())
 }
 
 /// The impaired node is cut off until this is dropped.
