@@ -144,4 +144,6 @@ pub struct Flaws {
     pub ignores_reconnections: bool,
     /// Catch-up waits for the hints of rows that the node no longer holds, while their owners are down (rule P7).
     pub awaits_stranded_hints: bool,
+    /// An old copy is verified only once its holder has rebuilt all its other partitions (rule P14).
+    pub verifies_after_rebuild: bool,
 }

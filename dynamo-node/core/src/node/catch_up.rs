@@ -3,7 +3,7 @@
 use shared::token::PartitionId;
 
 use super::{Caller, Effects, Members, Node, Notice, Now, Purger, cx, view};
-use crate::interface::exchange::ExchangeResult;
+use crate::interface::exchange::{ExchangeResult, Purpose};
 use crate::interface::input::Intake;
 use crate::interface::input::shard_of_request;
 use crate::interface::pending::AfterSync;
@@ -82,7 +82,10 @@ impl Node {
         // have given the partition up, so it is asked again once this node has that version.
         let counts = |equal: &ExchangeResult| {
             let is_ahead = view.version_of(equal.peer) > view.state().version;
-            view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
+            let is_incomplete_copy = equal.purpose == Purpose::Verify && !equal.is_peer_intact;
+            view.state().placed(equal.partition).readers().contains(&equal.peer)
+                && !is_ahead
+                && !is_incomplete_copy
         };
         let counted: Vec<ExchangeResult> = equal.into_iter().filter(counts).collect();
         for equal in counted {

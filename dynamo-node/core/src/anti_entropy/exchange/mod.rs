@@ -297,7 +297,7 @@ impl Exchange {
                 let is_better = view.members.is_far(self.peer) || self.bytes_per_second > 0;
                 self.streams = streams && (is_bulk || (is_better && !lacks_data && !self.is_partial()));
                 self.is_peer_intact &= !lacks_data;
-                self.peer_lacks_data = lacks_data && !self.is_rebuilding(view);
+                self.peer_lacks_data = lacks_data && self.needs_intact_peer(cx, view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
                     // A record's absence on this peer proves nothing (rule P7). Retry after the timeout, when
                     // it may have rebuilt.
@@ -337,8 +337,14 @@ impl Exchange {
         }
     }
 
-    fn is_rebuilding(&self, view: View<'_>) -> bool {
-        self.purpose == Purpose::CatchUp && view.members.replicas.lacks_data()
+    /// A rebuild takes what it can get. So does the verification of an old copy, which only has to save its records. The
+    /// copy's holder may be unable to rebuild until the ring change has ended.
+    fn needs_intact_peer(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        match self.purpose {
+            Purpose::CatchUp => !view.members.replicas.lacks_data(),
+            Purpose::Verify => flaw!(cx.config, verifies_after_rebuild),
+            _ => true,
+        }
     }
 
     /// Handles the peer's list of differing roots.

@@ -102,7 +102,7 @@ impl Exchange {
         reply: StreamReply,
     ) -> Vec<Compared> {
         self.is_peer_intact &= !reply.lacks_data;
-        if reply.lacks_data && !self.is_rebuilding(view) {
+        if reply.lacks_data && self.needs_intact_peer(cx, view) {
             // A record's absence on this peer proves nothing (rule P7). Retry after the timeout.
             return Vec::new();
         }

@@ -1,6 +1,8 @@
 //! Bugs in what a node concludes about its own data after a wipe, a rollback or a quarantine.
 
+use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Body, Delta, Transfer};
+use dynamo_core::store::TokenRange;
 use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
 use dynamo_sim::machine::name;
@@ -327,4 +329,36 @@ fn a_rebuild_does_not_wait_for_a_stranded_hint() {
     };
     let setup = Setup { partitions: 64, ..Setup::of(8) };
     assert_eq!(sound_and_flawed(setup, |flaws| flaws.awaits_stranded_hints = true, script), [true, false]);
+}
+
+/// The former owner cannot rebuild its other partitions, because some of their owners are down.
+#[test]
+fn an_old_copy_is_handed_over_while_its_holder_rebuilds() {
+    let script = |t: &mut Cluster| {
+        let keys: Vec<String> = (0..60).map(|key| format!("key-{key}")).collect();
+        let keys: Vec<String> = keys.into_iter().filter(|key| t.owners(key).contains(&1)).collect();
+        assert_eq!(t.puts(1, &keys), keys.len());
+        t.hold(|from, _, body| from == 1 && matches!(body, Body::Transfer(Transfer::Verify { .. })));
+        let heavier = (2..=6).map(|node| Change::Weight { node: name(&format!("n{node}")), weight: 2 });
+        t.change(2, heavier.collect()).unwrap();
+        t.advance(20_000);
+
+        let moved = keys.iter().find(|key| !t.owners(key).contains(&1)).unwrap();
+        let kept = keys.iter().filter(|key| t.owners(key).contains(&1));
+        let mut candidates = kept.flat_map(|key| t.owners(key).into_iter().map(move |owner| (key, owner)));
+        let (kept, down) =
+            candidates.find(|&(_, owner)| owner != 1 && !t.owners(moved).contains(&owner)).unwrap();
+        t.node(down).stop();
+        let token = t.row(kept).token();
+        t.world.machine_mut(0).may_lack_data = true;
+        t.world.ask(0, |_| Input::Lost(TokenRange { first: token, last: token }));
+        t.advance(100);
+        assert_eq!(t.node(1).holds(moved).len(), 1);
+        release_all(t);
+        t.advance(30_000);
+        assert!(!t.node(1).status().lacking.is_empty());
+        t.node(1).holds(moved).is_empty()
+    };
+    let setup = Setup { partitions: 32, ..Setup::of(6) };
+    assert_eq!(sound_and_flawed(setup, |flaws| flaws.verifies_after_rebuild = true, script), [true, false]);
 }
