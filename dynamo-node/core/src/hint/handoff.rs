@@ -110,11 +110,9 @@ pub(super) struct Handoff {
     pub(super) delivered: u64,
     /// The number of hints that this leaving node must keep, because too few nodes can take them.
     pub(super) undeliverable: u64,
-    /// Whether the owner is waiting to hear that this node has no more hints for it.
-    pub(super) is_awaited: bool,
     /// The number of hints that the owner need not wait for: it no longer holds their rows, and too many of the current
-    /// owners are down.
-    pub(super) stranded: u64,
+    /// owners are down. `None` unless the owner is waiting to hear that this node has no more hints for it.
+    pub(super) stranded: Option<u64>,
     /// The time of the last progress.
     pub(super) last_progress_at: Instant,
     /// Set if the hints are being dropped instead of delivered.
@@ -143,8 +141,7 @@ impl Handoff {
             needs_another_pass: false,
             delivered: 0,
             undeliverable: 0,
-            is_awaited: false,
-            stranded: 0,
+            stranded: None,
             last_progress_at: cx.now.monotonic,
             discard,
         };
@@ -329,12 +326,12 @@ impl Handoff {
         }
         let is_undeliverable = leaves && tallies.verdict() == Verdict::Lost;
         // Sending it would stall this pass, and with it the owner's catch-up. A later pass sends it.
-        let is_stranded = self.is_awaited
+        let is_stranded = self.stranded.is_some()
             && !view.is_holder(row, self.owner)
             && !can_reach_quorum(view, &targets, &tallies)
             && !flaw!(cx.config, awaits_stranded_hints);
         self.undeliverable += u64::from(is_undeliverable);
-        self.stranded += u64::from(is_stranded);
+        self.stranded = self.stranded.map(|count| count + u64::from(is_stranded));
         if is_undeliverable || is_stranded { Disposition::Keep } else { Disposition::Send(targets, tallies) }
     }
 
@@ -364,7 +361,7 @@ impl Handoff {
         if self.discard.is_some() {
             return;
         }
-        self.stranded = 0;
+        self.stranded = self.stranded.and(Some(0));
         let is_misrouted = |delivery: &Delivery| {
             view.placed(&delivery.row).epoch != delivery.epoch
                 || (!delivery.is_rerouted && view.state().is_lost(self.owner))

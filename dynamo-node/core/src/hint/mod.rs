@@ -268,7 +268,7 @@ impl Hints {
         for (&owner, hints) in &mut self.owners {
             if hints.needs_pass(view, owner) {
                 let mut handoff = Handoff::new(owner, view, None, cx);
-                handoff.is_awaited = hints.wants_reports;
+                handoff.stranded = hints.wants_reports.then_some(0);
                 hints.handoff = Some(handoff);
             }
         }
@@ -345,8 +345,8 @@ impl Hints {
         let is_delivered = handoff.discard().is_none() && !handoff.needs_another_pass;
         if is_delivered {
             hints.undeliverable = handoff.undeliverable;
-            hints.stranded = handoff.stranded;
-            hints.last_pass = (handoff.stranded == 0).then(|| Routing::of(view.state()));
+            hints.stranded = handoff.stranded.unwrap_or(0);
+            hints.last_pass = (hints.stranded == 0).then(|| Routing::of(view.state()));
             hints.may_exist = false;
         }
         hints.end_pass(cx.now, None);
