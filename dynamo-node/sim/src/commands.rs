@@ -163,8 +163,7 @@ impl Commands {
             let end_us = world.beyond_repair_us(&row);
             let is_excused =
                 |began_us, ended_us| ended_us >= end_us || losses.may_hide_writes(began_us, ended_us);
-            let has_sites = world.setup.sites.iter().any(|&site| site > 0);
-            let mut changes = history.possible_changes(has_sites);
+            let mut changes = history.possible_changes(world.setup.sites.iter().any(|&site| site > 0));
             let mut reads = history.reads.clone();
             let answered =
                 |changes: &[Change]| changes.iter().filter(|change| change.acknowledged_us.is_some()).count();
@@ -173,9 +172,6 @@ impl Commands {
                 acknowledged_us.take_if(|ended_us| is_excused(*began_us, *ended_us));
             }
             reads.retain(|read| !is_excused(read.began_us, read.ended_us));
-            if has_sites {
-                reads.retain(|read| !clocks::is_between_rounds(&history.changes, read));
-            }
             world.coverage.add_operations(all, reads.len() + answered(&changes));
             reads.iter().find_map(|read| {
                 world.coverage.count("command checked against the sequential model");

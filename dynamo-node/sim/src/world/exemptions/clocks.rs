@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use dynamo_core::record::row::Row;
 
-use crate::check::sequential::{Change, Observation, Stored};
+use crate::check::sequential::{Change, Stored};
 use crate::world::World;
 
 /// The history of the wall clocks, and of the purges that relied on them.
@@ -133,44 +133,4 @@ pub(crate) fn renewals_of_unseen_puts(changes: &BTreeMap<u64, Change>) -> impl I
             Some(Change { result, acknowledged_us: None, ..*renewal })
         })
     })
-}
-
-/// With several sites, whether a read found the value of a put in progress, with the TTL of an earlier change (rule P21).
-pub(crate) fn is_between_rounds(changes: &BTreeMap<u64, Change>, read: &Observation) -> bool {
-    let Some(found) = read.found else { return false };
-    let is_in_progress = |put: &&Change| {
-        !put.changes_ttl_only
-            && put.result.is_some_and(|stored| stored.value == found.value && stored.ttl != found.ttl)
-            && put.began_us <= read.ended_us
-            && put.acknowledged_us.is_some_and(|at_us| at_us >= read.began_us)
-    };
-    let Some(put) = changes.values().find(is_in_progress) else { return false };
-    changes.values().any(|earlier| {
-        earlier.changes_ttl_only
-            && earlier.began_us < put.began_us
-            && earlier.result.is_some_and(|stored| stored.ttl == found.ttl)
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_earlier_ttl_is_excused_only_until_the_put_is_acknowledged() {
-        let change = |value, ttl, began_us, changes_ttl_only| Change {
-            began_us,
-            acknowledged_us: Some(began_us + 10),
-            result: Some(Stored { value, ttl }),
-            changes_ttl_only,
-        };
-        let changes = BTreeMap::from([(2, change(1, Some(2), 20, true)), (3, change(3, None, 40, false))]);
-        let is_excused = |began_us, ttl| {
-            let found = Some(Stored { value: 3, ttl: Some(ttl) });
-            is_between_rounds(&changes, &Observation { began_us, ended_us: began_us + 1, found })
-        };
-        assert!(is_excused(45, 2));
-        assert!(!is_excused(51, 2));
-        assert!(!is_excused(45, 7));
-    }
 }
