@@ -260,6 +260,8 @@ impl Put {
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         match event {
+            // Updates of a missing key have outlived their round, and stored nothing.
+            Event::Applied(Outcome::Row(WriteResult { record: None, .. })) => return Step::Done,
             Event::Applied(Outcome::Row(write_result)) => self.applied(cx, view, op, write_result),
             Event::Applied(Outcome::Query(Found::Held { record, purge_epoch, .. })) => {
                 self.on_reread(cx, op, record, purge_epoch);

@@ -2,17 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_core::gateway::{Condition, Expiry};
 use dynamo_core::interface::message::{Body, Progress, Question, Transfer};
 use dynamo_core::record::Motion;
 use dynamo_core::store::MemoryStore;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
+use dynamo_sim::setup::LWW;
 use shared::error::Failure;
 use shared::id::OperationId;
+use shared::key::Key;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
-use shared::wire::update::Operation;
+use shared::wire::rpc::Verb;
+use shared::wire::update::{Convergent, Operation, Update};
 
 use super::{KEY, owners, release_all};
 
@@ -89,6 +93,21 @@ fn a_leaving_node_finishes_its_consensus_rounds() {
     t.advance(1_000);
     release_all(&mut t);
     t.updated(update).unwrap();
+    assert!(t.await_operation(operation));
+}
+
+#[test]
+fn a_node_leaves_after_an_update_of_a_missing_key_has_timed_out_on_its_disk() {
+    let mut t = Cluster::of(4);
+    t.bucket = LWW;
+    let [leaver, second, _] = owners(&t);
+    let expire = Operation::Expire(Expiry::After(1_000), Condition::Always);
+    let mut update = Update::new(LWW, Key::new(KEY).unwrap(), vec![expire]);
+    update.convergent = Some(Convergent::default());
+    t.node(leaver).stall_writes(8_000);
+    assert!(t.node(leaver).request(None, Verb::Update(update)).is_err());
+    t.advance(8_000);
+    let operation = leave(&mut t, second, leaver);
     assert!(t.await_operation(operation));
 }
 
