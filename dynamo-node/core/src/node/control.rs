@@ -39,7 +39,7 @@ impl Node {
             anti_entropy: &self.anti_entropy,
             repairs: &self.repairs,
             hints: &self.hints,
-            coordinating: self.shards.iter().map(|shard| shard.coordinator.running()).sum(),
+            coordinating: self.coordinating(),
             started: self.started,
             has_left: self.has_left,
         };

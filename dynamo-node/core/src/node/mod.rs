@@ -328,6 +328,11 @@ impl Node {
         self.members.replicas.lacks_data()
     }
 
+    /// The number of running and queued requests, including those that have been answered but still replicate.
+    pub fn coordinating(&self) -> usize {
+        self.shards.iter().map(|shard| shard.coordinator.running()).sum()
+    }
+
     /// Whether any write has or awaits its key's turn here. Other nodes' clients may be waiting for it.
     pub fn has_turns(&self) -> bool {
         self.shards.iter().any(|shard| shard.coordinator.has_turns())

@@ -24,7 +24,7 @@ const RECOVERY_TIMEOUT_US: u64 = 45_000_000;
 const HOUR_MS: i64 = 3_600_000;
 
 impl Run {
-    /// Checks that a converged cluster sends no records, and that no member reports missing data.
+    /// Checks that a converged cluster sends no records and runs no requests, and that no member reports missing data.
     pub(super) fn idle(&mut self) -> Result<(), Violation> {
         let mut quiet = 0;
         let mut loud = String::new();
@@ -37,12 +37,14 @@ impl Run {
             let members = self.world.members().len() as u64;
             let roots = ROOT_BYTES_MAX * u64::from(self.options.setup.partitions);
             let most = (IDLE_BYTES_MAX + roots) * members * members;
-            quiet = if records == 0 && bytes <= most { quiet + 1 } else { 0 };
+            let nodes = self.world.machines.iter().filter_map(|machine| machine.node.as_ref());
+            let requests: usize = nodes.map(|node| node.coordinating()).sum();
+            quiet = if records == 0 && bytes <= most && requests == 0 { quiet + 1 } else { 0 };
             if quiet == QUIET_SECONDS {
                 break;
             }
             loud = format!(
-                "{records} records and {bytes} bytes are sent in a second in which nobody asks for anything"
+                "an idle cluster sends {records} records and {bytes} bytes in a second, and runs {requests} requests"
             );
         }
         if quiet < QUIET_SECONDS {
