@@ -31,15 +31,15 @@ impl Distances {
         self.near.remove(&node);
     }
 
-    /// Applies the measurements, and returns the nodes that have become far. A near outlier stays near, or its fault
-    /// would pass for distance.
-    pub(super) fn apply(&mut self, is_outlier: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+    /// Applies the measurements, and returns the nodes that have become far. A near node stays near while it may be
+    /// impaired, or its fault would pass for distance.
+    pub(super) fn apply(&mut self, may_be_impaired: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
         let mut moved = Vec::new();
         self.reported_us.retain(|&node, &mut round_trip_us| {
             if round_trip_us < FAR_RTT_US {
                 self.far_ms.remove(&node);
                 self.near.insert(node);
-            } else if self.near.contains(&node) && is_outlier(node) {
+            } else if self.near.contains(&node) && may_be_impaired(node) {
                 return true;
             } else if self.far_ms.insert(node, (round_trip_us / 1_000).min(ROUND_TRIP_MAX_MS)).is_none() {
                 self.near.remove(&node);

@@ -239,8 +239,11 @@ impl Members {
     }
 
     fn apply_distances(&mut self) {
+        // A node is judged only once it responds on its present connection.
+        let is_judged = |node| self.liveness.is_reachable(node) && !self.responses.is_unconfirmed(node);
+        let moved = self.distances.apply(|node| !is_judged(node) || self.responses.is_outlier(node));
         // Their distance was taken for delay.
-        for node in self.distances.apply(|node| self.responses.is_outlier(node)) {
+        for node in moved {
             self.responses.forget(node);
         }
         self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node), &self.remote);

@@ -145,6 +145,17 @@ fn a_lasting_delay_does_not_pass_for_distance() {
 }
 
 #[test]
+fn a_delay_does_not_pass_for_distance_before_a_reconnected_node_responds() {
+    let (mut fixture, key) = cluster(2);
+    fixture.set_delay(200);
+    fixture.enqueue(1, Input::Disconnected(NodeId(2)));
+    fixture.enqueue(1, Input::Connected(NodeId(2)));
+    fixture.enqueue(1, Input::RoundTrip(NodeId(2), 200_000));
+    writes(&mut fixture, &key, 150);
+    assert_eq!(outliers(&mut fixture, 1), [2]);
+}
+
+#[test]
 fn a_node_that_can_only_send_delays_no_write() {
     let (mut fixture, key) = cluster(2);
     [1, 3].into_iter().for_each(|node| fixture.lose(node, 2));
