@@ -38,6 +38,9 @@ const PAGES_IN_FLIGHT_MAX: usize = 64;
 const BYTES_IN_FLIGHT: usize = 2 << 20;
 const BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 
+/// A full window of such hints crosses a slow link in time, so they need no slow start.
+const SMALL_HINT_BYTES: u64 = 1_024;
+
 /// One hint in flight.
 #[derive(Debug)]
 struct Delivery {
@@ -91,7 +94,7 @@ pub(super) struct Handoff {
     pub(super) bytes_sent: usize,
     records_in_transit: InTransit,
     bytes_in_transit: InTransit,
-    /// Set if the hints go to another site.
+    /// Set if the hints could overfill the link to another site.
     slow_start: Option<SlowStart>,
     /// This node's share of the transfer limit.
     rate_limit: TokenBucket,
@@ -131,7 +134,7 @@ impl Handoff {
             bytes_sent: 0,
             records_in_transit: InTransit::default(),
             bytes_in_transit: InTransit::default(),
-            slow_start: (view.members.is_remote(owner) && view.members.is_up(owner)).then(SlowStart::default),
+            slow_start: (view.members.is_far(owner) && view.members.is_up(owner)).then(SlowStart::default),
             rate_limit: TokenBucket::default(),
             hint_bytes: None,
             deleting: BTreeSet::new(),
@@ -266,6 +269,12 @@ impl Handoff {
         }
         self.rate_limit.spend(page_bytes);
         self.hint_bytes = page_bytes.checked_div(count);
+        // With local quorums, a backlog has every write of a site, so even small hints add up.
+        if self.hint_bytes.is_some_and(|bytes| bytes <= SMALL_HINT_BYTES)
+            && !view.members.is_remote(self.owner)
+        {
+            self.slow_start = None;
+        }
     }
 
     /// Skips an unreadable hint, and has it repaired from the owners. A mark is deleted anyway. A full hint

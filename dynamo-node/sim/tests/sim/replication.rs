@@ -1,5 +1,6 @@
 //! Scripted changes of the replication factor, and losses of a zone.
 
+use dynamo_core::config::Config;
 use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
@@ -130,6 +131,26 @@ fn two_zones_serve_without_the_third_and_a_write_takes_one_round_trip() {
     t.heal();
     t.settle();
     assert_eq!(t.differences(), None);
+}
+
+/// Hints that expire in the link's queue are sent again only after a long timeout.
+#[test]
+fn a_handoff_to_a_far_node_does_not_overfill_a_slow_link() {
+    let wan = Some(Wan { latencies_us: [40_000; 3], bytes_per_second: 50_000 });
+    let setup = Setup { zones: 3, wan, has_streams: true, config: Config::default(), ..Setup::of(3) };
+    let mut t = Cluster::with_setup(setup);
+    t.node(3).stop();
+    t.advance(8_000);
+    let value = "x".repeat(10_000);
+    for key in 0..200 {
+        t.node(1).put(&format!("key-{key}"), &value);
+    }
+    assert_eq!(t.node(1).hints(), 200);
+    t.hold(|_, _, body| matches!(body, Body::AntiEntropy(_)));
+    t.node(3).start();
+    t.advance(60_000);
+    assert_eq!(t.world.coverage.times("message expired in its queue"), 0);
+    assert_eq!(t.node(1).hints(), 0);
 }
 
 #[test]
