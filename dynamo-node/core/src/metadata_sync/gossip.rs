@@ -53,8 +53,8 @@ pub(crate) enum Relation {
 pub(crate) struct GossipState<'a> {
     pub(crate) metadata: Option<(&'a Arc<ClusterMetadata>, Base)>,
     pub(crate) actors: &'a ActorDirectory,
-    /// Whether the metadata is an override that may still be discarded. A joiner could not follow that.
-    pub(crate) is_provisional: bool,
+    /// Whether the metadata may be on the losing side of an override. A joiner could not return from there.
+    pub(crate) may_be_overruled: bool,
 }
 
 impl Gossip {
@@ -204,7 +204,7 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Gos
         }
         return false;
     }
-    let is_withheld = known.is_provisional && metadata.state.is_joining(from);
+    let is_withheld = known.may_be_overruled && metadata.state.is_joining(from);
     let newer = (relation == Relation::OursIsNewer && !is_withheld).then(|| Arc::clone(metadata));
     let ours = known.actors.counts();
     let (missing, wants_counts) = match &theirs.actors {

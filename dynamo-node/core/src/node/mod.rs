@@ -171,7 +171,8 @@ macro_rules! known {
         GossipState {
             metadata: $node.metadata.as_ref().zip($node.base),
             actors: &$node.actors,
-            is_provisional: view!($node).is_some_and(|view| $node.learning.is_provisional(view)),
+            may_be_overruled: $node.members.service != $crate::interface::effect::Service::Serving
+                || view!($node).is_some_and(|view| $node.learning.is_provisional(view)),
         }
     };
 }

@@ -251,6 +251,27 @@ fn a_lost_majority_that_has_decided_more_versions_stops_serving() {
     }
 }
 
+/// Only the lost majority has the version that admits the spare node.
+#[test]
+fn a_lost_member_that_returns_admits_no_joiner_to_the_overridden_cluster() {
+    let t = &mut Cluster::with_spares(5, 1);
+    t.advance(2_000);
+    t.hold(|from, to, _| [1, 2, 6].contains(&from) != [1, 2, 6].contains(&to));
+    t.change_insisting(3, vec![Change::Join { node: name(6), weight: 1, zone: None }]).unwrap();
+    (3..=5).for_each(|node| t.node(node).stop());
+    t.lose_held();
+    release_all(t);
+    t.advance(8_000);
+    let changes: Vec<Change> = (3..=5).map(remove).collect();
+    let commit =
+        Commit { plan: t.plan_of(1, changes.clone()), insist: true, without_majority: Some(changes) };
+    t.admin(1, Command::Commit(commit)).unwrap();
+    assert!(t.until(|t| t.members() == [1, 2]));
+    t.node(3).start();
+    t.advance(10_000);
+    assert!(t.world.machine(5).node.as_ref().unwrap().metadata().is_none());
+}
+
 /// Purges a key, lets all its owners lose their stores, and returns what remains of two later writes.
 /// The other members have advanced the partition's purge epoch, so owners without it would look restored from a copy.
 fn values_after_total_loss(lose: impl Fn(&mut Cluster, &[usize], usize)) -> Vec<String> {
