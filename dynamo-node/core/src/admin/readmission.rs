@@ -2,6 +2,8 @@
 //!
 //! It may have acknowledged writes with a member that has since lost them.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
 use shared::wire::operation::Operation;
@@ -19,8 +21,11 @@ const GRACE_TIMEOUTS: u64 = 12;
 
 #[derive(Debug, Default)]
 pub(super) struct Readmission {
-    /// The joiner that is next, and since when it could have been readmitted.
-    due: Option<(NodeId, Instant)>,
+    /// Since when each joiner could have been readmitted.
+    returned: BTreeMap<NodeId, Instant>,
+    /// The joiners that were dismissed before a member was lost. The metadata shows that only until the first of them is
+    /// readmitted, because their operation then becomes the latest again.
+    urgent: BTreeSet<NodeId>,
 }
 
 impl Readmission {
@@ -28,20 +33,24 @@ impl Readmission {
     pub(super) fn tick(&mut self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
         let state = view.state();
         let now = cx.now.monotonic;
-        let mut waiting = view.members.waiting.iter(now);
-        let returned =
-            waiting.find(|&(node, info, _)| state.dismissal_of(node).is_some() && may_return(state, info));
-        let Some((node, info, _)) = returned else {
-            self.due = None;
-            return None;
-        };
-        self.due.take_if(|(due, _)| *due != node);
-        let (_, since) = *self.due.get_or_insert((node, now));
-        let mut later = state.operations.iter().take_while(|ended| !ended.dropping.contains(&node));
-        let is_due =
-            later.any(has_lost_a_member) || now >= since.plus_ms(GRACE_TIMEOUTS * cx.config.down_after_ms);
+        self.urgent.retain(|&node| state.dismissal_of(node).is_some());
+        self.urgent.extend(dismissed_before_a_loss(state));
+        let waiting = view.members.waiting.iter(now);
+        let returned: BTreeMap<NodeId, &NodeInfo> = waiting
+            .filter(|&(node, info, _)| state.dismissal_of(node).is_some() && may_return(state, info))
+            .map(|(node, info, _)| (node, info))
+            .collect();
+        self.returned.retain(|node, _| returned.contains_key(node));
+        for &node in returned.keys() {
+            self.returned.entry(node).or_insert(now);
+        }
+        let grace_ms = GRACE_TIMEOUTS * cx.config.down_after_ms;
+        let (node, info) = returned.into_iter().find(|(node, _)| {
+            let has_waited = self.returned.get(node).is_some_and(|&since| now >= since.plus_ms(grace_ms));
+            has_waited || self.urgent.contains(node)
+        })?;
         // A member that is down could hold the operation up, and nobody has asked for it.
-        if !is_due || !state.members.keys().all(|&member| view.members.is_up(member)) {
+        if !state.members.keys().all(|&member| view.members.is_up(member)) {
             return None;
         }
         let member = Member {
@@ -66,6 +75,12 @@ fn may_return(state: &ClusterState, info: &NodeInfo) -> bool {
     info.program.clone().unwrap_or_else(Program::first).speaks >= state.protocol
         && state.members.values().all(|member| member.name != info.name && member.address != info.address)
         && !state.staged.iter().any(|staged| is_staged(&staged.change))
+}
+
+fn dismissed_before_a_loss(state: &ClusterState) -> impl Iterator<Item = NodeId> {
+    // The latest operation comes first.
+    let earlier = state.operations.iter().skip_while(|ended| !has_lost_a_member(ended)).skip(1);
+    earlier.flat_map(|ended| ended.dropping.iter().copied())
 }
 
 fn has_lost_a_member(operation: &Operation) -> bool {

@@ -78,6 +78,52 @@ fn a_dismissed_joiner_delivers_the_writes_of_a_member_that_was_wiped() {
     assert_eq!(t.members(), [1, 2, 3, 4]);
 }
 
+/// Dismisses four joiners while they are down.
+fn dismiss_four_joiners() -> Cluster {
+    let mut t = Cluster::with_spares(4, 4);
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    let joins = (5..=8).map(|node| Change::Join { node: name(&format!("n{node}")), weight: 1, zone: None });
+    let join = t.change(1, joins.collect()).unwrap();
+    t.advance(2_000);
+    (5..=8).for_each(|node| t.node(node).stop());
+    t.lose_held();
+    release_all(&mut t);
+    t.advance(8_000);
+    t.admin(1, Command::Cancel { operation: join }).unwrap();
+    assert!(t.await_operation(join));
+    assert_eq!(dismissed(&t), 4);
+    t
+}
+
+fn dismissed(t: &Cluster) -> usize {
+    let state = t.world.current_state();
+    let is_dismissed = |&at: &usize| {
+        let node = t.world.machine(at).me.node;
+        state.dismissal_of(node).is_some() || state.transition.is_some()
+    };
+    (4..8).filter(is_dismissed).count()
+}
+
+#[test]
+fn dismissed_joiners_that_return_together_wait_for_one_grace_period() {
+    let t = &mut dismiss_four_joiners();
+    (5..=8).for_each(|node| t.node(node).start());
+    t.advance(12 * t.world.setup.config.down_after_ms + 12_000);
+    assert_eq!(dismissed(t), 0);
+}
+
+#[test]
+fn no_dismissed_joiner_waits_once_a_member_has_been_lost() {
+    let t = &mut dismiss_four_joiners();
+    t.node(4).stop();
+    t.advance(8_000);
+    let removal = t.change(1, vec![remove(4)]).unwrap();
+    assert!(t.await_operation(removal));
+    (5..=8).for_each(|node| t.node(node).start());
+    t.advance(12_000);
+    assert_eq!(dismissed(t), 0);
+}
+
 #[test]
 fn a_dismissed_joiner_can_join_again_as_soon_as_it_returns() {
     let t = &mut Cluster::with_spares(4, 1);
