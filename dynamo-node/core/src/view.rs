@@ -199,6 +199,6 @@ impl<'a> View<'a> {
     /// Builds the store operation that advances a partition's purge epoch.
     pub(crate) fn raise(&self, partition: PartitionId, to: u64) -> Raise {
         let is_owner = self.state().placed(partition).is_holder(self.members.me);
-        Raise { partition, arc: self.arc(partition), to, is_owner }
+        Raise { partition, arc: self.arc(partition), to, is_owner, skips_epochs: false }
     }
 }

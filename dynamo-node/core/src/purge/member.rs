@@ -3,11 +3,12 @@
 
 use shared::id::NodeId;
 use shared::level::Durability;
+use shared::token::PartitionId;
 
 use crate::context::Context;
 use crate::interface::message::{Body, PurgeMessage};
 use crate::interface::pending::{Pending, PurgeStep};
-use crate::store::{OpKind, Purged, StoreOp, StoreQuery};
+use crate::store::{OpKind, Purged, Raise, StoreOp, StoreQuery};
 use crate::view::View;
 
 /// Turns a leader's request into store operations. Returns the message if it is not a request.
@@ -21,7 +22,12 @@ pub(super) fn ask(
         PurgeMessage::Raise { op, to } => {
             for (partition, to) in to.into_iter().filter(|(partition, _)| is_known(view, *partition)) {
                 let step = PurgeStep::RaiseEpoch { to: from, op, partition, epoch: None };
-                cx.store(StoreOp::Raise(view.raise(partition, to)), Pending::Purge(step));
+                // No other replica would ever tell a sole owner to rebuild, so its rounds would stay blocked.
+                let skips_epochs = is_sole_owner(view, partition);
+                cx.store(
+                    StoreOp::Raise(Raise { skips_epochs, ..view.raise(partition, to) }),
+                    Pending::Purge(step),
+                );
             }
         }
         PurgeMessage::Agree { op, partition, placement, rows } => {
@@ -85,6 +91,11 @@ pub(super) fn synced(cx: &mut Context<'_>, step: PurgeStep) {
     cx.send(to, Body::Purge(answer));
 }
 
-fn is_known(view: View<'_>, partition: shared::token::PartitionId) -> bool {
+fn is_sole_owner(view: View<'_>, partition: PartitionId) -> bool {
+    let placed = view.state().placed(partition);
+    placed.next.is_none() && placed.readers() == [view.members.me]
+}
+
+fn is_known(view: View<'_>, partition: PartitionId) -> bool {
     partition.0 < view.state().partitions.count()
 }

@@ -20,6 +20,8 @@ pub struct Raise {
     pub to: u64,
     /// Whether this node is an owner: if not, objects of the partition are an old copy.
     pub is_owner: bool,
+    /// Whether to advance from any epoch, and keep the partition's records.
+    pub skips_epochs: bool,
 }
 
 /// The result of a [`Raise`].
@@ -33,11 +35,15 @@ pub struct Raised {
 
 /// Computes the result and changes of a [`Raise`].
 pub fn raise(raise: &Raise, store: &impl StoreView) -> Result<(Raised, Vec<Change>), StoreFailure> {
-    let &Raise { partition, arc, to, is_owner } = raise;
+    let &Raise { partition, arc, to, is_owner, skips_epochs } = raise;
     let epoch = store.epoch(partition);
     let place = PartitionRole { partition, arc, is_owner };
     match step(store, place, to)? {
         Step::Unchanged => Ok((Raised { epoch, is_behind: false }, Vec::new())),
+        Step::Behind if skips_epochs => {
+            let epoch = PurgeEpoch { raised: to, had_leftovers: has_hints(store, arc)? };
+            Ok((Raised { epoch, is_behind: false }, vec![Change::Epoch { partition, epoch }]))
+        }
         Step::Behind => Ok((Raised { epoch, is_behind: true }, Vec::new())),
         Step::To(epoch) => Ok((Raised { epoch, is_behind: false }, vec![Change::Epoch { partition, epoch }])),
     }

@@ -89,7 +89,7 @@ fn a_full_disk_rejects_writes_but_allows_reads_and_handoff() {
     assert!(forgot.forgot);
 
     // Operations that free space still run, and so do their prerequisites.
-    let raise = Raise { partition, arc, to: 1, is_owner: true };
+    let raise = Raise { partition, arc, to: 1, is_owner: true, skips_epochs: false };
     fixture.run_any_durably(StoreOp::Raise(raise));
     fixture.run_any_durably(StoreOp::RepairLeaf { partition, leaf: leaf_of(arc.first) });
     let purge = OpKind::Purge { hash: record().hash(), what: Purged::Record, epoch: 1 };

@@ -92,7 +92,7 @@ fn shards_read_no_file_to_raise_an_epoch_or_to_sweep() {
     let (partition, arc) = arc_of(row);
     let ops = [
         StoreOp::Row(op(row, OpKind::Merge { record: Script::new(1).foreign(row), purge_epoch: 1 })),
-        StoreOp::Raise(Raise { partition, arc, to: 2, is_owner: true }),
+        StoreOp::Raise(Raise { partition, arc, to: 2, is_owner: true, skips_epochs: false }),
         StoreOp::Sweep(Sweep { partition, arc, after: None, rows_max: 100 }),
     ];
     let bytes = ops.map(|op| {

@@ -88,7 +88,7 @@ impl Script {
     fn raise(&mut self) -> Raise {
         let (partition, arc) = arc_of(&self.row());
         let to = self.model.store.epoch(partition).raised + self.draw() % 4;
-        Raise { partition, arc, to, is_owner: self.one_in(2) }
+        Raise { partition, arc, to, is_owner: self.one_in(2), skips_epochs: false }
     }
 
     fn quarantine(&mut self) -> Quarantine {

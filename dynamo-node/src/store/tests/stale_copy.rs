@@ -65,7 +65,7 @@ fn merge(row: &Row, request: u128, purge_epoch: u64) -> RowOp {
 
 fn raise(fixture: &mut Fixture, to: u64) -> Raised {
     let (partition, arc) = arc_of(&rows(1, true)[0]);
-    let step = Raise { partition, arc, to, is_owner: true };
+    let step = Raise { partition, arc, to, is_owner: true, skips_epochs: false };
     match fixture.run_any_durably(StoreOp::Raise(step)) {
         Some(Outcome::Raised(raised)) => raised,
         other => panic!("{other:?}"),

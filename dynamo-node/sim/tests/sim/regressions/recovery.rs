@@ -14,11 +14,15 @@ use shared::wire::plan::Change;
 
 use super::{JOINER, KEY, is_replication, join, owners, release_all, sound_and_flawed, with_spare};
 
+/// A key other than [`KEY`] in its partition.
+fn neighbour(t: &Cluster) -> String {
+    let partition = |key: &str| t.world.current_state().partitions.of(t.row(key).token());
+    (0..1_000).map(|n| format!("other-{n}")).find(|key| partition(key) == partition(KEY)).unwrap()
+}
+
 /// Purges another key of the partition twice. A copy from before that has to be quarantined.
 fn purge_twice(t: &mut Cluster) {
-    let partition = |key: &str| t.world.current_state().partitions.of(t.row(key).token());
-    let other =
-        (0..1_000).map(|n| format!("other-{n}")).find(|key| partition(key) == partition(KEY)).unwrap();
+    let other = neighbour(t);
     for _ in 0..2 {
         t.node(1).write(&other, None, RequestOptions { w: Some(3), ..RequestOptions::default() }).unwrap();
         assert!(t.until(|t| (1..=3).all(|node| t.record(node, &other).is_empty())));
@@ -361,4 +365,30 @@ fn an_old_copy_is_handed_over_while_its_holder_rebuilds() {
     };
     let setup = Setup { partitions: 32, ..Setup::of(6) };
     assert_eq!(sound_and_flawed(setup, |flaws| flaws.verifies_after_rebuild = true, script), [true, false]);
+}
+
+/// The other members have advanced the purge epoch, and the owner has restarted before they could tell it.
+#[test]
+fn a_wiped_sole_owner_keeps_its_new_writes_and_purges_again() {
+    let quorum = Quorum::new(1, 1, 1).unwrap();
+    let t = &mut Cluster::with_setup(Setup { quorum, ..Setup::of(3) }.with_purging());
+    let owner = t.owners(KEY)[0];
+    let other = neighbour(t);
+    let purges = |t: &mut Cluster| {
+        t.node(owner).write(&other, None, RequestOptions::default()).unwrap();
+        t.until(|t| t.record(owner, &other).is_empty())
+    };
+    assert!(purges(t));
+    t.node(owner).wipe();
+    t.hold(|_, _, body| matches!(body, Body::Purge(_)));
+    t.node(owner).start();
+    t.advance(3_000);
+    t.node(owner).put(KEY, "milk");
+    t.node(owner).stop();
+    t.lose_held();
+    release_all(t);
+    t.node(owner).start();
+    t.advance(3_000);
+    assert!(purges(t));
+    assert_eq!(t.node(owner).get(KEY), ["milk"]);
 }
