@@ -22,9 +22,13 @@ use crate::view::View;
 const RESEND_MS: u64 = 300;
 const RESEND_MS_MAX: u64 = 2_400;
 
-/// The minimum delay and random spread before a preempted proposer retries. The jitter prevents livelock
-/// between two proposers.
-const BACKOFF_MS: (u64, usize) = (20, 150);
+/// The minimum delay before a preempted proposer retries.
+const BACKOFF_MS: u64 = 20;
+
+/// The bounds of the random delay that is added to it. The spread doubles with each preemption, until the rivals leave
+/// one another the time for a whole round.
+const SPREAD_MS: usize = 150;
+const SPREAD_MS_MAX: usize = 2_400;
 
 /// The outcome of a proposal.
 #[derive(Debug, Clone, PartialEq)]
@@ -76,6 +80,7 @@ pub(crate) struct Proposer {
     stage: ProposerState,
     retry_at: Instant,
     resend_ms: u64,
+    spread_ms: usize,
     expires_at: Instant,
 }
 
@@ -113,6 +118,7 @@ impl Proposer {
             stage: ProposerState::BackingOff,
             retry_at: now,
             resend_ms: RESEND_MS,
+            spread_ms: SPREAD_MS,
             expires_at,
         };
         proposer.prepare(cx, above.map_or(0, |above| above.round));
@@ -186,6 +192,7 @@ impl Proposer {
         }
         if now >= self.retry_at {
             if matches!(self.stage, ProposerState::BackingOff) {
+                self.spread_ms = (self.spread_ms * 2).min(SPREAD_MS_MAX);
                 self.prepare(cx, self.ballot.round);
             } else {
                 self.send_requests(cx);
@@ -240,10 +247,9 @@ impl Proposer {
     fn back_off(&mut self, cx: &mut Context<'_>, promised: Ballot) {
         self.ballot.round = self.ballot.round.max(promised.round);
         self.stage = ProposerState::BackingOff;
-        let (min_ms, spread_ms) = BACKOFF_MS;
         // The rival needs two round trips to finish.
         let rival_ms = 2 * cx.farthest_ms;
-        let wait_ms = min_ms + rival_ms + cx.entropy.draw_below(spread_ms) as u64;
+        let wait_ms = BACKOFF_MS + rival_ms + cx.entropy.draw_below(self.spread_ms) as u64;
         self.retry_at = cx.now.monotonic.plus_ms(wait_ms);
     }
 

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{AntiEntropyMessage, Body, Transfer};
+use dynamo_core::metadata::consensus::Consensus;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
 use shared::error::Failure;
 use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use shared::wire::plan::{Author, Change};
 
 use super::{JOINER, KEY, join, release_all, sound_and_flawed, with_spare};
 
@@ -241,4 +243,22 @@ fn a_node_that_reaches_one_of_many_members_gossips_with_that_one() {
     t.hold(|_, _, body| matches!(body, Body::Digest(_)));
     t.advance(5 * t.world.setup.config.gossip_interval_ms);
     assert!(t.held(1, 2).count() >= 4);
+}
+
+/// The delay has not been measured as distance, so a round takes longer than the first backoff.
+#[test]
+fn proposers_on_a_slow_network_stop_preempting_each_other() {
+    let t = &mut Cluster::with_setup(Setup { delay_max_us: 200_000, ..Setup::of(12) });
+    let version = t.world.current_state().version;
+    t.hold(|_, _, body| matches!(body, Body::Consensus(Consensus::Accept { .. })));
+    for position in 0..12 {
+        let author = Author { name: "admin".to_owned(), serial: "00".to_owned() };
+        let limit = Command::Limit { bytes_per_second: Some(1_000_000), partitions_at_once: None };
+        t.world.ask(position, |call| Input::Command(call, author, limit));
+        t.advance(100);
+    }
+    t.advance(1_000);
+    release_all(t);
+    t.advance(2_000);
+    assert!(t.world.current_state().version > version);
 }
