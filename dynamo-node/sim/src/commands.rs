@@ -3,7 +3,7 @@
 //! Where writes are ordered, DEL and EXPIRE are updates. Elsewhere [`dynamo_core::gateway`] makes a read and a put of them.
 //! A silent node is retried elsewhere, as the Rust client does, which leaves late duplicates behind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries};
 use dynamo_core::ids::CallId;
@@ -61,6 +61,8 @@ struct KeyHistory {
     reads: Vec<Observation>,
     /// When each update of the TTL with an unknown outcome began, and that TTL. It may apply to any value.
     unknown_ttls: Vec<(u64, Option<u64>)>,
+    /// The puts that were outranked by something that their coordinator had missed.
+    outranked_elsewhere: BTreeSet<u64>,
 }
 
 impl KeyHistory {
@@ -163,8 +165,14 @@ impl Commands {
             let end_us = world.beyond_repair_us(&row);
             let is_excused =
                 |began_us, ended_us| ended_us >= end_us || losses.may_hide_writes(began_us, ended_us);
-            let mut changes = history.possible_changes(world.setup.sites.iter().any(|&site| site > 0));
+            let has_sites = world.setup.sites.iter().any(|&site| site > 0);
+            let mut changes = history.possible_changes(has_sites);
             let mut reads = history.reads.clone();
+            if has_sites {
+                for put in history.outranked_elsewhere.iter().filter_map(|put| history.changes.get(put)) {
+                    clocks::excuse_missed_ttl(put, &changes, &mut reads);
+                }
+            }
             let answered =
                 |changes: &[Change]| changes.iter().filter(|change| change.acknowledged_us.is_some()).count();
             let all = reads.len() + answered(&changes);
@@ -280,7 +288,11 @@ impl Commands {
         world.trace.line(world.now_us, None, || format!("command {number}: {result:?}"));
         world.coverage.add("write outranked", matches!(result, Ok(Answer::Outranked(_))).into());
         let history = self.keys.entry(key).or_default();
-        let is_update = matches!(running.retries.request(0).verb, Verb::Update(_));
+        let request = running.retries.request(0);
+        let is_update = matches!(request.verb, Verb::Update(_));
+        if matches!(result, Ok(Answer::Outranked(_))) && world.coordination.unopposed.contains(&request.id) {
+            history.outranked_elsewhere.insert(number);
+        }
         match running.retries.next(result, running.operation.left_ms(world)) {
             Next::Again(pause_ms) => {
                 return self.wait(world, pause_ms * 1_000, Some(Running { call: None, ..running }));

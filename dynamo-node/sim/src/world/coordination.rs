@@ -1,9 +1,10 @@
 //! Records where requests are forwarded, and where writes start.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::interface::message::Body;
 use dynamo_core::record::row::Row;
+use dynamo_core::record::{Record, Write};
 use dynamo_core::store::{OpKind, RowOp};
 use shared::id::RequestId;
 
@@ -22,6 +23,8 @@ pub(crate) struct Coordination {
     /// When and to which machine each request was forwarded.
     forwards: BTreeMap<RequestId, Vec<(u64, usize)>>,
     pub(crate) starts: Vec<Start>,
+    /// The puts that a coordinator began while it held nothing with a higher stamp.
+    pub(crate) unopposed: BTreeSet<RequestId>,
 }
 
 impl Coordination {
@@ -32,6 +35,13 @@ impl Coordination {
     pub(super) fn on_send(&mut self, at_us: u64, to: usize, body: &Body) {
         if let Body::Forward { request, .. } = body {
             self.forwards.entry(request.id).or_default().push((at_us, to));
+        }
+    }
+
+    /// `held` is the coordinator's record.
+    pub(super) fn on_put(&mut self, write: &Write, held: Option<&Record>) {
+        if held.and_then(Record::lww_stamp) <= write.stamp {
+            self.unopposed.insert(write.request);
         }
     }
 

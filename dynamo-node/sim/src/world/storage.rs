@@ -27,6 +27,10 @@ impl World {
                 {
                     self.coverage.count("key written again after a purge");
                 }
+                if let OpKind::Coordinate { write, .. } = &op.kind {
+                    let held = self.machine(position).disk.live.objects.get(&op.row).cloned();
+                    self.coordination.on_put(write, held.as_deref());
+                }
                 self.coordination.on_store(self.now_us, position, &op);
                 self.observer.on_store(position, ticket, &op, &mut self.coverage);
                 if let Some(mutant) = self.mutant {

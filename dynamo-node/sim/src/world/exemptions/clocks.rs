@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use dynamo_core::record::row::Row;
 
-use crate::check::sequential::{Change, Stored};
+use crate::check::sequential::{Change, Observation, Stored};
 use crate::world::World;
 
 /// The history of the wall clocks, and of the purges that relied on them.
@@ -133,4 +133,48 @@ pub(crate) fn renewals_of_unseen_puts(changes: &BTreeMap<u64, Change>) -> impl I
             Some(Change { result, acknowledged_us: None, ..*renewal })
         })
     })
+}
+
+/// With several sites, a put from a slow clock has the TTL of an earlier change until its second round, if its coordinator
+/// has missed that change. `put` was outranked in that way. The reads that show this are given its own TTL.
+pub(crate) fn excuse_missed_ttl(put: &Change, changes: &[Change], reads: &mut [Observation]) {
+    let Some(written) = put.result else { return };
+    let is_earlier_ttl = |ttl| {
+        let mut earlier =
+            changes.iter().filter(|change| change.changes_ttl_only && change.began_us < put.began_us);
+        earlier.any(|change| change.result.is_some_and(|stored| stored.ttl == ttl))
+    };
+    for read in reads {
+        let is_in_progress = put.acknowledged_us.is_some_and(|at_us| read.began_us <= at_us);
+        if is_in_progress
+            && read.found.is_some_and(|found| found.value == written.value && is_earlier_ttl(found.ttl))
+        {
+            read.found = Some(written);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_earlier_ttl_is_excused_and_only_until_the_put_is_acknowledged() {
+        let change = |value, ttl, began_us, changes_ttl_only| Change {
+            began_us,
+            acknowledged_us: Some(began_us + 10),
+            result: Some(Stored { value, ttl }),
+            changes_ttl_only,
+        };
+        let put = change(3, None, 40, false);
+        let is_excused = |began_us, ttl| {
+            let found = Some(Stored { value: 3, ttl: Some(ttl) });
+            let mut reads = [Observation { began_us, ended_us: began_us + 1, found }];
+            excuse_missed_ttl(&put, &[change(1, Some(2), 20, true), put], &mut reads);
+            reads[0].found == put.result
+        };
+        assert!(is_excused(45, 2));
+        assert!(!is_excused(51, 2));
+        assert!(!is_excused(45, 7));
+    }
 }
