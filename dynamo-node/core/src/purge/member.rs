@@ -23,7 +23,7 @@ pub(super) fn ask(
             for (partition, to) in to.into_iter().filter(|(partition, _)| is_known(view, *partition)) {
                 let step = PurgeStep::RaiseEpoch { to: from, op, partition, epoch: None };
                 // No other replica would ever tell a sole owner to rebuild, so its rounds would stay blocked.
-                let skips_epochs = is_sole_owner(view, partition);
+                let skips_epochs = from == cx.me.node && is_sole_owner(view, partition);
                 cx.store(
                     StoreOp::Raise(Raise { skips_epochs, ..view.raise(partition, to) }),
                     Pending::Purge(step),
@@ -91,9 +91,12 @@ pub(super) fn synced(cx: &mut Context<'_>, step: PurgeStep) {
     cx.send(to, Body::Purge(answer));
 }
 
+/// A restored copy may have metadata from before N was raised. In its own round, it has just heard every member's version.
 fn is_sole_owner(view: View<'_>, partition: PartitionId) -> bool {
-    let placed = view.state().placed(partition);
-    placed.next.is_none() && placed.readers() == [view.members.me]
+    let state = view.state();
+    let placed = state.placed(partition);
+    let is_current = state.members.keys().all(|&member| view.version_of(member) == state.version);
+    is_current && placed.next.is_none() && placed.readers() == [view.members.me]
 }
 
 fn is_known(view: View<'_>, partition: PartitionId) -> bool {

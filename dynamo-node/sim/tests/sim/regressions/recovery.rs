@@ -392,3 +392,28 @@ fn a_wiped_sole_owner_keeps_its_new_writes_and_purges_again() {
     assert!(purges(t));
     assert_eq!(t.node(owner).get(KEY), ["milk"]);
 }
+
+/// By the metadata in its copy, it is still the only owner.
+#[test]
+fn a_copy_from_before_n_was_raised_brings_no_deleted_value_back() {
+    let quorum = Quorum::new(1, 1, 1).unwrap();
+    let setup = Setup { quorum, replication_factors: vec![1, 3], ..Setup::of(3) };
+    let t = &mut Cluster::with_setup(setup.with_purging());
+    let owner = t.owners(KEY)[0];
+    let other = neighbour(t);
+    let context = t.node(owner).put(KEY, "milk").context;
+    t.node(owner).write(&other, None, RequestOptions::default()).unwrap();
+    t.node(owner).back_up();
+    let raise = t.change_replicas(owner, 3, Vec::new()).unwrap();
+    assert!(t.await_operation(raise));
+    t.node(owner).write(KEY, None, RequestOptions { context, ..RequestOptions::default() }).unwrap();
+    purge_twice(t);
+    assert!((1..=3).all(|node| t.record(node, KEY).is_empty()));
+    t.node(owner).restore();
+    t.hold(|_, _, body| !matches!(body, Body::Probe(_) | Body::ProbeReply(_) | Body::Purge(_)));
+    t.node(owner).start();
+    t.advance(10_000);
+    release_all(t);
+    t.advance(30_000);
+    assert!((1..=3).all(|node| t.node(node).holds(KEY).is_empty()));
+}
