@@ -160,7 +160,15 @@ impl<'a> View<'a> {
         node == self.members.me || self.members.liveness.is_reachable(node)
     }
 
-    /// Whether the voters that this node reaches can decide the next version.
+    /// The joiners that may have a newer version, which this many voters would have forgotten (rule P12).
+    pub(crate) fn unheard_joiners(&self, without_votes: usize) -> Vec<NodeId> {
+        let state = self.state();
+        let may_be_ahead =
+            |joiner: &NodeId| !self.reaches(*joiner) || self.version_of(*joiner) > state.version;
+        state.awaited_joiners(without_votes).filter(may_be_ahead).collect()
+    }
+
+    /// Whether the members that this node reaches can decide the next version.
     pub(crate) fn reaches_quorum(&self) -> bool {
         self.members.is_quorum(self.state(), |voter| self.reaches(voter))
     }

@@ -82,8 +82,11 @@ pub(crate) fn partition_health(
 pub(crate) fn voters(nodes: &[NodeFacts]) -> (usize, usize) {
     let voters = || nodes.iter().filter(|node| matches!(node.view.status, Status::Active | Status::Leaving));
     let up = || voters().filter(|node| node.presence != Presence::Down);
-    // Lost votes do not matter if every voter responds.
-    let are_all_up = up().count() == voters().count();
+    // Lost votes do not matter if every voter responds. If a majority has lost them, every joiner must respond too.
+    let is_majority_lost = up().filter(|node| node.lacks_votes).count() * 2 > voters().count();
+    let is_joiner_down =
+        nodes.iter().any(|node| node.view.status == Status::Joining && node.presence == Presence::Down);
+    let are_all_up = up().count() == voters().count() && !(is_majority_lost && is_joiner_down);
     (up().filter(|node| are_all_up || !node.lacks_votes).count(), voters().count())
 }
 

@@ -362,6 +362,7 @@ mod tests {
     use dynamo_client::health::sites::Sites;
     use dynamo_client::health::{Demand, Quorums};
     use shared::quorum::Quorum;
+    use shared::wire::cluster::Status;
 
     use super::*;
     use crate::cluster::health::NodeFacts;
@@ -413,6 +414,20 @@ mod tests {
         assert_eq!(exit, Exit::Degraded);
         insta::assert_snapshot!(degraded);
         assert_eq!(render(&[2, 3], &[]).0, Exit::Unavailable);
+    }
+
+    #[test]
+    fn wiped_voters_do_not_count_while_a_joiner_is_down() {
+        let voters_up = |down: &[u64], wiped: usize| {
+            let mut scenario = scenario(down, &[]);
+            scenario.nodes.iter_mut().for_each(|node| node.view.status = Status::Active);
+            scenario.nodes[3].view.status = Status::Joining;
+            scenario.nodes.iter_mut().take(wiped).for_each(|node| node.lacks_votes = true);
+            voters(&scenario.nodes).0
+        };
+        assert_eq!(voters_up(&[4], 2), 1);
+        assert_eq!(voters_up(&[4], 1), 3);
+        assert_eq!(voters_up(&[], 2), 3);
     }
 
     #[test]

@@ -75,6 +75,7 @@ impl Stalls {
         names.sort();
         let (are, them) = if down.len() == 1 { ("is", "it") } else { ("are", "them") };
         let may_cancel = !transition.is_cancelled
+            && recovery.has_majority
             && down.iter().all(|&node| state.is_joining(node))
             && !state.members.keys().any(|&node| state.is_lost(node));
         let way_out = if may_cancel {

@@ -116,6 +116,14 @@ impl VoterSet {
 }
 
 impl ClusterState {
+    /// The joiners that a quorum must also hear from, if this many of its voters have lost their votes.
+    ///
+    /// Once a majority has lost them, a joiner may be the only node that has the newest version.
+    pub(crate) fn awaited_joiners(&self, without_votes: usize) -> impl Iterator<Item = NodeId> + '_ {
+        let is_majority_lost = without_votes >= self.majority();
+        self.members.keys().copied().filter(move |&node| is_majority_lost && self.is_joining(node))
+    }
+
     /// Records a member's storage id, and drops those of former members.
     pub(crate) fn set_storage_id(&mut self, node: NodeId, storage_id: u64) {
         self.storage_ids.insert(node, storage_id);

@@ -8,6 +8,7 @@ use shared::id::NodeId;
 use crate::metadata::ClusterState;
 use crate::metadata::consensus::{Ballot, VoterSet};
 use crate::metadata::difference::{Difference, differences};
+use crate::view::View;
 
 /// A voter's response to a prepare.
 #[derive(Debug)]
@@ -27,11 +28,12 @@ pub(super) enum Choice {
     Blocked(Difference),
 }
 
-/// `base` is the current version, and `own` the proposer's successor of it.
-pub(super) fn choose(base: &ClusterState, own: &ClusterState, promises: &Promises) -> Choice {
+/// `own` is the proposer's successor of the current version.
+pub(super) fn choose(view: View<'_>, own: &ClusterState, promises: &Promises) -> Choice {
+    let base = view.state();
     let is_override = own.lineage != base.lineage;
     // Without a quorum, an override could complete a value beside another that the majority has chosen.
-    if is_quorum(base, promises)
+    if is_quorum(view, promises)
         && let Some((ballot, found)) = highest(promises, |found| found.lineage == base.lineage)
     {
         if !ballot.may_be_stale() {
@@ -64,9 +66,13 @@ pub(super) fn highest(
     accepted.filter(|(_, state)| matches(state)).max_by_key(|(ballot, _)| *ballot)
 }
 
-fn is_quorum(base: &ClusterState, promises: &Promises) -> bool {
-    let of_voters = base.voters().filter_map(|voter| promises.get(&voter));
-    VoterSet::of(base).is_quorum(of_voters.map(|promise| promise.lost_votes))
+/// Whether these promises suffice to decide a version without an override.
+fn is_quorum(view: View<'_>, promises: &Promises) -> bool {
+    let base = view.state();
+    let of_voters = || base.voters().filter_map(|voter| promises.get(&voter));
+    let without_votes = of_voters().filter(|promise| promise.lost_votes).count();
+    VoterSet::of(base).is_quorum(of_voters().map(|promise| promise.lost_votes))
+        && view.unheard_joiners(without_votes).is_empty()
 }
 
 /// Whether a majority may have accepted a value. A voter that has promised without it can no longer do so.

@@ -43,11 +43,12 @@ pub(crate) enum Verdict {
     NoMajority(Absent),
 }
 
-/// The voters that did not respond or did not count.
+/// The members that did not respond or did not count.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Absent {
     pub(crate) silent: Vec<NodeId>,
     pub(crate) lost_votes: Vec<NodeId>,
+    pub(crate) joiners: Vec<NodeId>,
     pub(crate) needed: usize,
     pub(crate) voters: usize,
 }
@@ -59,7 +60,14 @@ impl Absent {
         let (mut responding, silent): (Vec<NodeId>, Vec<NodeId>) =
             state.voters().partition(|&voter| responds(voter));
         responding.retain(|voter| view.members.without_votes.contains(voter));
-        Self { silent, lost_votes: responding, needed: state.majority(), voters: state.voters().count() }
+        let joiners = view.unheard_joiners(responding.len());
+        Self {
+            silent,
+            lost_votes: responding,
+            joiners,
+            needed: state.majority(),
+            voters: state.voters().count(),
+        }
     }
 }
 
@@ -179,14 +187,17 @@ impl Proposer {
         }
         if now >= self.expires_at {
             let voters = || self.voter_set.voters.iter().copied();
+            let lost_votes: Vec<NodeId> =
+                voters().filter(|&node| self.response_of(node) == Some(true)).collect();
             return Some(Verdict::NoMajority(Absent {
                 silent: voters().filter(|&node| self.response_of(node).is_none()).collect(),
-                lost_votes: voters().filter(|&node| self.response_of(node) == Some(true)).collect(),
+                joiners: view.unheard_joiners(lost_votes.len()),
+                lost_votes,
                 needed: self.voter_set.needed,
                 voters: voters().count(),
             }));
         }
-        // A voter that the choice waits for may have gone down.
+        // A voter that the choice waits for may have gone down, or a joiner may be back.
         if let Some(verdict) = self.propose(cx, view) {
             return Some(verdict);
         }
@@ -223,10 +234,13 @@ impl Proposer {
     fn propose(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<Verdict> {
         let ProposerState::Preparing { promises } = &self.stage else { return None };
         let is_quorum = self.voter_set.is_quorum(promises.values().map(|promise| promise.lost_votes));
-        if !is_quorum || cx.now.monotonic >= self.expires_at {
+        let is_override = self.value.lineage != self.base.version_id.lineage;
+        let without_votes = promises.values().filter(|promise| promise.lost_votes).count();
+        let awaits_joiner = !is_override && !view.unheard_joiners(without_votes).is_empty();
+        if !is_quorum || awaits_joiner || cx.now.monotonic >= self.expires_at {
             return None;
         }
-        let state = match choice::choose(view.state(), &self.value, promises) {
+        let state = match choice::choose(view, &self.value, promises) {
             Choice::Found(found) if !flaw!(cx.config, ignores_accepted) => found,
             Choice::Blocked(change) => {
                 // Any further promise may show that the change was not chosen.

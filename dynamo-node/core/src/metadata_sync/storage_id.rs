@@ -12,8 +12,8 @@
 //! node that still has its earlier vote.
 //!
 //! A proposer also proceeds when every voter has responded. Otherwise a cluster whose majority lost its votes
-//! could never decide anything again. An earlier decision is then missed only if a whole majority lost it at
-//! once and no voter has adopted it.
+//! could never decide anything again. If a whole majority has lost them, the proposer must also hear from every
+//! joiner. An earlier decision is then missed only if no member has it any more.
 
 use shared::id::NodeId;
 

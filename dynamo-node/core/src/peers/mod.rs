@@ -194,10 +194,13 @@ impl Members {
         }
     }
 
-    /// Whether the voters that match could decide a successor of this metadata version.
+    /// Whether the members that match could decide a successor of this metadata version.
     pub(crate) fn is_quorum(&self, state: &ClusterState, responds: impl Fn(NodeId) -> bool) -> bool {
-        let voters = state.voters().filter(|&voter| responds(voter));
-        VoterSet::of(state).is_quorum(voters.map(|voter| self.without_votes.contains(&voter)))
+        let voters = || state.voters().filter(|&voter| responds(voter));
+        let has_lost_votes = |voter: NodeId| self.without_votes.contains(&voter);
+        let without_votes = voters().filter(|&voter| has_lost_votes(voter)).count();
+        VoterSet::of(state).is_quorum(voters().map(has_lost_votes))
+            && state.awaited_joiners(without_votes).all(&responds)
     }
 
     /// Records the send queue to a peer.

@@ -124,6 +124,60 @@ fn a_wiped_voter_cannot_decide_a_version_twice() {
     assert!(matches!(third, Ok(Done::Set { .. })), "and its vote counts: {third:?}");
 }
 
+/// Nodes 2 and 3 are joining. Only node 2 has the last version when the sole voter is wiped, and it is down.
+fn wipe_the_sole_voter_during_a_join() -> Fixture {
+    let mut fixture = Fixture::with(1, Quorum::new(1, 1, 1).unwrap());
+    fixture.add_node(2);
+    fixture.add_node(3);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
+    fixture.change(1, &[join(2), join(3)]);
+    fixture.run_for(3_000);
+    fixture.stop(3);
+    fixture.admin(1, Command::Limit { bytes_per_second: Some(12_345), partitions_at_once: None }).unwrap();
+    fixture.stop(2);
+    fixture.stop(1);
+    fixture.wipe(1);
+    fixture.start(1);
+    fixture.start(3);
+    fixture.run_for(9_000);
+    fixture
+}
+
+#[test]
+fn a_wiped_majority_waits_for_a_joiner_that_may_have_a_newer_version() {
+    let mut fixture = wipe_the_sole_voter_during_a_join();
+    let resume = Command::Pause { pause: false };
+    let refused = fixture.admin(1, resume.clone());
+    let Err(Failure::NoMajority { silent, .. }) = &refused else { panic!("{refused:?}") };
+    assert!(silent.contains("node-2 (is joining"), "{silent}");
+
+    fixture.start(2);
+    fixture.run_for(5_000);
+    fixture.admin(1, resume).unwrap();
+    fixture.run_for(60_000);
+    let [one, two, three] = [1, 2, 3].map(|node| fixture.metadata(node).unwrap().state.clone());
+    assert_eq!(one.limits.bytes_per_second, 12_345, "the acknowledged change stands");
+    assert_eq!((&one, &one), (&two, &three));
+    assert_eq!(one.voters().count(), 3);
+}
+
+#[test]
+fn a_wiped_majority_can_declare_a_joiner_lost_as_advised() {
+    let mut fixture = wipe_the_sole_voter_during_a_join();
+    let advice = fixture.cluster(1).operations[0].stalled.clone().unwrap();
+    assert!(advice.contains("run `dynamo-ctl plan commit --without-majority"), "{advice}");
+
+    let Ok(Report::Plan(plan)) = fixture.query(1, Query::Plan(PlanQuery::overriding())) else {
+        panic!("no plan")
+    };
+    let commit = Commit { plan: plan.id, insist: true, without_majority: Some(plan.changes.clone()) };
+    let done = fixture.admin(1, Command::Commit(commit));
+    let Ok(Done::Committed { operation, .. }) = done else { panic!("{done:?}") };
+    fixture.admin(1, Command::Pause { pause: false }).unwrap();
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    assert_eq!(status(&mut fixture, 1, 2), Some(Status::Left));
+}
+
 /// Even if a majority of the voters was wiped, and even a second time.
 #[test]
 fn wiped_voters_are_readmitted_once_all_members_respond() {

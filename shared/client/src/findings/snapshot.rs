@@ -293,13 +293,17 @@ impl ClusterSnapshot {
         self.is_metadata_quorum(|node| self.presence(node) != Presence::Down)
     }
 
-    /// Whether the members that match can change the cluster metadata. One that lost its votes counts only if all respond.
+    /// Whether the members that match can change the cluster metadata. One that lost its votes counts only if all voters
+    /// respond. If a majority has lost them, the joiners must respond too.
     #[doc(hidden)]
     pub fn is_metadata_quorum(&self, is_up: impl Fn(NodeId) -> bool) -> bool {
         let voters = || self.nodes.iter().filter(|node| node.is_voter());
         let has_votes = |node: &&Member| !node.observed.as_deref().is_ok_and(|report| report.lacks_votes);
         let intact = voters().filter(|node| is_up(node.node)).filter(has_votes).count();
-        intact * 2 > voters().count() || voters().all(|node| is_up(node.node))
+        let is_majority_lost = (voters().count() - intact) * 2 > voters().count();
+        let is_awaited =
+            |node: &&Member| node.is_voter() || (is_majority_lost && node.status == Status::Joining);
+        intact * 2 > voters().count() || self.nodes.iter().filter(is_awaited).all(|node| is_up(node.node))
     }
 
     /// What each responding member reports about `node`.

@@ -85,7 +85,9 @@ pub(super) fn no_majority(state: &ClusterState, absent: &Absent) -> Failure {
     let name = |node: &NodeId| state.name_of(*node);
     let wiped =
         absent.lost_votes.iter().map(|node| format!("{} (lost its voting state with its data)", name(node)));
-    let names: Vec<String> = absent.silent.iter().map(name).chain(wiped).collect();
+    let joiners =
+        absent.joiners.iter().map(|node| format!("{} (is joining, and may have newer metadata)", name(node)));
+    let names: Vec<String> = absent.silent.iter().map(name).chain(wiped).chain(joiners).collect();
     Failure::NoMajority {
         needed: u32::try_from(absent.needed).unwrap_or(u32::MAX),
         voters: u32::try_from(absent.voters).unwrap_or(u32::MAX),

@@ -4,6 +4,7 @@ use shared::id::{BucketId, NodeId};
 use shared::quorum::Quorum;
 use shared::token::Token;
 use shared::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
+use shared::wire::cluster::Status;
 use shared::wire::node::{BackupRecord, Outage, OutageKind, PeerLink};
 use shared::wire::replication::{ReplicasChange, ReplicationReport};
 use shared::wire::telemetry::{Histogram, HotKey, RangeSample};
@@ -99,6 +100,19 @@ fn a_burst_of_loss_is_not_a_lossy_link() {
     };
     assert_eq!(lose(6, 100), []);
     assert_eq!(active(&lose(30, 20)), ["20% packet loss between node-3 and 3 of its peers"]);
+}
+
+#[test]
+fn a_dead_joiner_needs_an_override_only_if_most_voters_were_wiped() {
+    let advises_override = |wiped: u64| {
+        let mut snapshot = healthy();
+        snapshot.nodes[3].status = Status::Joining;
+        kill_node(&mut snapshot, 4);
+        let findings = diagnose(snapshot, |node, report| report.lacks_votes = node <= wiped);
+        findings.iter().any(|finding| finding.advice.contains("--without-majority"))
+    };
+    assert!(advises_override(2));
+    assert!(!advises_override(1));
 }
 
 #[test]
