@@ -388,7 +388,13 @@ pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<No
     let can_mint = |node: &NodeId| {
         view.members.is_up(*node) && !view.members.is_remote(*node) && view.state().may_mint_for_others(*node)
     };
-    list.fallbacks(&view.state().ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect()
+    let mut fallbacks: Vec<NodeId> =
+        list.fallbacks(&view.state().ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect();
+    // Without the purge epoch, this node could not store its own hint.
+    if view.members.unknown_epochs.contains(list.partition) {
+        fallbacks.retain(|&node| node != view.members.me);
+    }
+    fallbacks
 }
 
 /// The nodes that may coordinate a request instead of this one, in order; `None`: this node may.
@@ -427,7 +433,7 @@ fn coordinators(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<O
             // fails, the next one does.
             let fallbacks = minting_fallbacks(view, &list);
             let is_first = fallbacks.first().is_none_or(|&node| node == me);
-            Ok((!is_first).then(|| fallbacks.into_iter().filter(|&node| node != me).collect()))
+            Ok((!is_first).then_some(fallbacks))
         }
         // Any node can coordinate a read.
         _ => Ok(None),

@@ -102,3 +102,28 @@ fn a_leaving_node_is_skipped_as_a_fallback() {
         fixture.put(through, &key, "value");
     }
 }
+
+/// A wiped node stores no hints until an owner has told it the purge epoch. It may be the first fallback of a key.
+#[test]
+fn a_fallback_that_cannot_store_hints_yet_blocks_no_write() {
+    for (nodes, quorum) in [(3, Quorum::new(1, 1, 1).unwrap()), (6, Quorum::DEFAULT)] {
+        for wiped in 0..2 {
+            let mut fixture = Fixture::with(nodes, quorum);
+            let owners = fixture.owners("cart");
+            let others: Vec<u64> = (1..=nodes).filter(|node| !owners.contains(node)).collect();
+            let state = fixture.metadata(1).unwrap().state.clone();
+            let partition = state.partitions.of(fixture.row("cart").token());
+            let mut fallbacks = state.ring.clockwise(partition).filter(|node| others.contains(&node.0));
+            let wiped = fallbacks.nth(wiped).unwrap().0;
+            owners.iter().for_each(|&owner| fixture.stop(owner));
+            fixture.stop(wiped);
+            fixture.wipe(wiped);
+            fixture.start(wiped);
+            fixture.run_for(9_000);
+            for &through in &others {
+                let written = fixture.put_with(through, "cart", Some("milk"), &RequestOptions::default());
+                assert!(written.is_ok(), "{quorum}, through {through}, with {wiped} wiped: {written:?}");
+            }
+        }
+    }
+}
