@@ -100,7 +100,7 @@ impl Node {
     /// Checks the boot number that a peer knows for this node. A higher one means that the store was wiped or
     /// restored, and may lack acknowledged writes (rule P7). The node then continues from that number
     /// (invariant M4).
-    fn check_boot_number(&mut self, now: Now, known_boot: Boot, effects: &mut Effects) {
+    pub(super) fn check_boot_number(&mut self, now: Now, known_boot: Boot, effects: &mut Effects) {
         if known_boot <= self.boot {
             return;
         }

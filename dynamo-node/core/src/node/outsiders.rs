@@ -25,6 +25,10 @@ impl Node {
         let from = envelope.from;
         if state.is_expelled(from) || state.left.contains_key(&from) {
             let is_shunned = state.is_expelled(from) || is_forked(state, envelope.version_id);
+            // It may be the only node that has seen an incarnation which this store has forgotten.
+            if let Body::Digest(digest) = &envelope.body {
+                self.check_boot_number(now, digest.your_boot, effects);
+            }
             self.answer_removed_node(now, envelope, effects);
             return is_shunned;
         }

@@ -1,5 +1,6 @@
 //! Consensus on the cluster metadata: majorities, competing proposals, and voters that lost their state.
 
+use dynamo_core::interface::effect::Notice;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::quorum::Quorum;
@@ -233,6 +234,41 @@ fn a_vote_from_a_restored_disk_does_not_count_after_all_nodes_restart() {
     let [one, two, three] = [1, 2, 3].map(|node| fixture.metadata(node).unwrap().state.clone());
     assert!(one.version > version && one.limits.is_paused, "what was decided first stands: {one:?}");
     assert_eq!((&one, &one), (&two, &three));
+}
+
+/// Only node 3 has seen the incarnations that node 1 forgets, and it is declared lost before it can say so.
+#[test]
+fn a_lost_node_that_returns_reveals_a_restored_disk() {
+    let mut fixture = Fixture::of(4);
+    fixture.run_for(2_000);
+    let old = fixture.backup(1);
+    fixture.stop(2);
+    fixture.stop(4);
+    for _ in 0..3 {
+        fixture.stop(1);
+        fixture.start(1);
+        fixture.run_for(2_000);
+    }
+    fixture.stop(1);
+    fixture.stop(3);
+    fixture.restore(1, old);
+    [1, 2, 4].into_iter().for_each(|node| fixture.start(node));
+    fixture.run_for(9_000);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
+    fixture.change(1, &[Change::Remove { node: name(3) }]);
+    fixture.run_for(1_000);
+    let has_noticed = |fixture: &Fixture| {
+        let is_warning =
+            |notice: &Notice| matches!(notice, Notice::Warning(text) if text.contains("was restored"));
+        fixture.notices.iter().any(|(node, notice)| *node == 1 && is_warning(notice))
+    };
+    assert!(!has_noticed(&fixture));
+
+    fixture.start(3);
+    (1..=4).for_each(|node| fixture.connect(node));
+    fixture.run_for(3_000);
+    assert!(has_noticed(&fixture));
+    assert!(fixture.has_left(3));
 }
 
 /// A new node looks like a wiped one, so it is admitted as a voter during its join.
