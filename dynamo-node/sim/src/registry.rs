@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use dynamo_core::ids::CallId;
 use dynamo_core::metadata::{ClusterMetadata, VersionId};
+use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::version::{Dot, VectorClock};
 use shared::id::{NodeId, OperationId};
@@ -69,6 +70,11 @@ impl Registry {
     /// Whether any node has purged this write.
     pub(crate) fn was_purged(&self, row: &Row, dot: Dot) -> bool {
         self.purged.get(row).is_some_and(|purged| purged.contains(dot))
+    }
+
+    /// Whether every write of a record has been purged, so that its owners need no longer have a row.
+    pub(crate) fn is_purged(&self, row: &Row, record: &Record) -> bool {
+        !record.clock.is_empty() && record.clock.iter().all(|dot| self.was_purged(row, dot))
     }
 
     /// Whether `ours` covers `theirs`, ignoring purged writes.

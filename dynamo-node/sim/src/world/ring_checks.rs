@@ -443,8 +443,9 @@ impl World {
                     || self.has_lost_since(position, row, moved_us)
                     || self.is_truncated(row)
             };
-            let lacking =
-                rows.iter().find(|(row, record)| !is_excused(row) && !self.has_synced(at, row, record));
+            let lacking = rows.iter().find(|(row, record)| {
+                !is_excused(row) && !self.has_synced(at, row, record) && !self.registry.is_purged(row, record)
+            });
             if let Some((row, _)) = lacking {
                 let name = &self.machine(position).me.name;
                 let owner = &owner.me.name;
