@@ -80,6 +80,11 @@ impl Links {
         }
     }
 
+    /// Notes that the caller schedules a link's disconnection, so that no earlier one is drawn.
+    pub(crate) fn expect_disconnect(&mut self, pair: Pair) {
+        self.0.entry(pair).or_default().is_disconnecting = true;
+    }
+
     /// Completes a dial. Returns `None` if nothing changed, and otherwise the replaced connection, if any.
     pub fn connect(&mut self, pair: Pair, possible: Option<Incarnations>) -> Option<Option<Incarnations>> {
         let link = self.0.entry(pair).or_default();

@@ -122,14 +122,16 @@ impl World {
         self.update_links();
     }
 
-    /// Stops a machine's node and closes its connections, so that its peers need no timeout to notice.
+    /// Stops a machine's node and closes its connections, so that its peers need no timeout to notice. Like the daemon, it
+    /// lets its last messages arrive first.
     pub(crate) fn shut_down(&mut self, position: usize) {
         self.had_faults = true;
-        self.stop(position, Stop::Killed);
         for peer in (0..self.machines.len()).filter(|&peer| peer != position) {
-            self.queue
-                .push(self.now_us + self.setup.delay_max_us + 1, Event::Disconnect(Pair::of(position, peer)));
+            let pair = Pair::of(position, peer);
+            self.links.expect_disconnect(pair);
+            self.queue.push(self.now_us + self.setup.delay_max_us + 1, Event::Disconnect(pair));
         }
+        self.stop(position, Stop::Killed);
     }
 
     /// Erases a stopped machine's disk, so that it starts with a fresh store.
