@@ -110,7 +110,7 @@ pub fn stamp(at_ms: u64) -> String {
 }
 
 fn format_time(at_ms: u64, zone: &TimeZone, pattern: &str) -> String {
-    timestamp(at_ms).to_zoned(zone.clone()).strftime(pattern).to_string()
+    timestamp(at_ms).to_zoned_datetime(zone.clone()).strftime(pattern).to_string()
 }
 
 fn timestamp(at_ms: u64) -> Timestamp {

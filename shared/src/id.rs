@@ -53,27 +53,45 @@ macro_rules! hex_id {
 
 hex_id!(
     /// A cluster id: 128 random bits, generated with the cluster's CA.
-    ClusterId, u128, 32, "cluster id"
+    ClusterId,
+    u128,
+    32,
+    "cluster id"
 );
 hex_id!(
     /// A node id: 64 random bits, generated with the node's certificate and stored in it.
-    NodeId, u64, 16, "node id"
+    NodeId,
+    u64,
+    16,
+    "node id"
 );
 hex_id!(
     /// A bucket id: 64 random bits, generated when the bucket is created. It is never reused.
-    BucketId, u64, 16, "bucket id"
+    BucketId,
+    u64,
+    16,
+    "bucket id"
 );
 hex_id!(
     /// A plan id: a 64-bit hash of the initial ring, the changes and the resulting ring.
-    PlanId, u64, 16, "plan id"
+    PlanId,
+    u64,
+    16,
+    "plan id"
 );
 hex_id!(
     /// The id of a ring change: 64 random bits, generated when its plan is committed.
-    OperationId, u64, 16, "operation id"
+    OperationId,
+    u64,
+    16,
+    "operation id"
 );
 hex_id!(
     /// A request id: up to 128 random bits. Retries reuse it (rule P3).
-    RequestId, u128, 32, "request id"
+    RequestId,
+    u128,
+    32,
+    "request id"
 );
 
 impl RequestId {

@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn decoding_enforces_key_length() {
-        let long = postcard::to_stdvec(&Bytes::from(vec![b'k'; KEY_BYTES_MAX + 1])).unwrap();
+        let long = postcard::to_vec(&Bytes::from(vec![b'k'; KEY_BYTES_MAX + 1])).unwrap();
         assert!(postcard::from_bytes::<Key>(&long).is_err());
     }
 }

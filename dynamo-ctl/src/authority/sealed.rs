@@ -1,9 +1,10 @@
 //! Encrypts the CA key as PKCS #8 PEM with scrypt and AES-256 (RFC 8018), which `openssl pkey` can read.
 
 use pkcs8::der::Decode;
+use pkcs8::der::asn1::OctetStringRef;
 use pkcs8::der::pem::LineEnding;
 use pkcs8::pkcs5::{pbes2, scrypt};
-use pkcs8::{EncryptedPrivateKeyInfo, PrivateKeyInfo, SecretDocument};
+use pkcs8::{EncryptedPrivateKeyInfoRef, PrivateKeyInfoRef, SecretDocument};
 
 use crate::authority::passphrase::{Passphrase, passphrase_error};
 use crate::problem::Problem;
@@ -30,15 +31,17 @@ pub(crate) fn seal(key_pem: &str, passphrase: &Passphrase) -> Result<String, Pro
         passphrase_error("the key cannot be encrypted").because(what.to_string())
     };
     let (_, key) = SecretDocument::from_pem(key_pem).map_err(|error| failed(&error))?;
-    let cost = scrypt::Params::new(LOG_N, BLOCKS, PARALLELISM, 32).map_err(|error| failed(&error))?;
-    let scheme = pbes2::Parameters::scrypt_aes256cbc(cost, &salt, &iv).map_err(|error| failed(&error))?;
+    let cost = scrypt::Params::new(LOG_N, BLOCKS, PARALLELISM).map_err(|error| failed(&error))?;
+    let scheme =
+        pbes2::Parameters::generate_scrypt_aes256cbc(cost, &salt, iv).map_err(|error| failed(&error))?;
     // Omit the public key: other tools do not expect it, and it can be derived from the private key.
-    let plain = PrivateKeyInfo::from_der(key.as_bytes()).map_err(|error| failed(&error))?;
-    let plain = PrivateKeyInfo { public_key: None, ..plain };
+    let plain = PrivateKeyInfoRef::from_der(key.as_bytes()).map_err(|error| failed(&error))?;
+    let plain = PrivateKeyInfoRef { public_key: None, ..plain };
     let plain = SecretDocument::try_from(plain).map_err(|error| failed(&error))?;
     let encrypted =
         scheme.encrypt(passphrase.as_bytes(), plain.as_bytes()).map_err(|error| failed(&error))?;
-    let info = EncryptedPrivateKeyInfo { encryption_algorithm: scheme.into(), encrypted_data: &encrypted };
+    let encrypted_data = OctetStringRef::new(&encrypted).map_err(|error| failed(&error))?;
+    let info = EncryptedPrivateKeyInfoRef { encryption_algorithm: scheme.into(), encrypted_data };
     let document = SecretDocument::try_from(info).map_err(|error| failed(&error))?;
     let pem = document.to_pem(ENCRYPTED_LABEL, LineEnding::LF).map_err(|error| failed(&error))?;
     Ok(pem.to_string())
@@ -50,7 +53,8 @@ pub(crate) fn open(sealed_pem: &str, passphrase: &Passphrase) -> Result<String, 
         passphrase_error("the CA key uses an unsupported encryption format").because(what.to_string())
     };
     let (_, document) = SecretDocument::from_pem(sealed_pem).map_err(|error| unreadable(&error))?;
-    let info = EncryptedPrivateKeyInfo::from_der(document.as_bytes()).map_err(|error| unreadable(&error))?;
+    let info =
+        EncryptedPrivateKeyInfoRef::from_der(document.as_bytes()).map_err(|error| unreadable(&error))?;
     let key = passphrase.variants().find_map(|variant| info.decrypt(variant).ok()).ok_or_else(|| {
         passphrase_error("wrong passphrase for the CA key").with_hint("try again, or check --passphrase-file")
     })?;

@@ -88,7 +88,7 @@ impl Survey {
 
 fn viewpoint(app: &App) -> Result<Viewpoint, Problem> {
     let (name, profile) = app.profile()?;
-    Ok(Viewpoint::read(&name, &profile, jiff::Zoned::now().offset().seconds()))
+    Ok(Viewpoint::read(&name, &profile, jiff::ZonedDateTime::now().offset().seconds()))
 }
 
 /// A line for each finding, symptoms indented under their cause.

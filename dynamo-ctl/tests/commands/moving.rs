@@ -125,7 +125,8 @@ fn member_can_change_address_and_clones_are_detected() {
 fn check_slow_dns_does_not_block(lab: &Lab, cluster: &Cluster) {
     let library = lab.path().join("silent.so");
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/silent.c");
-    let compiled = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(source).status();
+    let compiled =
+        Command::new("cc").args(["-std=gnu23", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links the tools compiles a page of C");
     let certificates = cluster.directory().join("certificates");
     let admin = certificates.join("admin.pem");

@@ -151,7 +151,7 @@ fn a_backup_starts_over_on_request_and_works_on_a_network_mount() {
     assert_eq!(rows(&lab, 0, "backup create backups --no-resume")[0]["keys"], 600);
 
     fs::write(lab.path().join("mount.c"), include_str!("mount.c")).unwrap();
-    lab.bash("cc -shared -fPIC -o mount.so mount.c").expect_code(0);
+    lab.bash("cc -std=gnu23 -shared -fPIC -o mount.so mount.c").expect_code(0);
     let mounted =
         |code, line| lab.bash(&format!("LD_PRELOAD=$PWD/mount.so dynamo-ctl {line}")).expect_code(code);
     let refused = mounted(1, "backup create backups").stderr;

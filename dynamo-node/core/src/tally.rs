@@ -139,7 +139,7 @@ impl OwnerTally {
 /// One tally per replica list that needs a quorum: two while the partition moves (rule P14).
 #[derive(Debug, Clone)]
 pub(crate) struct Tallies {
-    lists: SmallVec<[(Nodes, OwnerTally); 1]>,
+    lists: SmallVec<(Nodes, OwnerTally), 1>,
     #[cfg(feature = "flaws")]
     flaws: crate::flaws::Flaws,
 }

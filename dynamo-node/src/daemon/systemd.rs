@@ -1,6 +1,5 @@
 //! Readiness, status and watchdog notifications for systemd. Without `NOTIFY_SOCKET` nothing is sent.
 
-use std::convert::Infallible;
 use std::ffi::OsStr;
 use std::io;
 #[cfg(target_os = "linux")]
@@ -41,9 +40,9 @@ fn send(socket: &OsStr, states: &[NotifyState<'_>]) -> io::Result<()> {
 }
 
 /// Reports readiness and the status line, and feeds the watchdog for as long as the core runs.
-pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> Infallible {
+pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> ! {
     if std::env::var_os("NOTIFY_SOCKET").is_none() {
-        return std::future::pending().await;
+        std::future::pending::<!>().await;
     }
     let is_member = lifecycle.is_member();
     let feed_every = sd_notify::watchdog_enabled().map(|limit| limit / 4);

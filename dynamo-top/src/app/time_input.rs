@@ -44,13 +44,13 @@ pub fn parse(text: &str, bounds: TimeBounds, zone: &TimeZone) -> Option<u64> {
     {
         return bounds.newest_ms.checked_sub(u64::try_from(ago.unsigned_abs().as_millis()).ok()?);
     }
-    let at = |time: DateTime| millis(time.to_zoned(zone.clone()).ok()?.timestamp());
+    let at = |time: DateTime| millis(time.to_zoned_datetime(zone.clone()).ok()?.timestamp());
     let day = |text: &str| DATE_TIME_FORMATS.iter().find_map(|format| DateTime::strptime(format, text).ok());
     if let Some(time) = day(text) {
         return at(time);
     }
     let newest_ms = i64::try_from(bounds.newest_ms).ok()?;
-    let newest = Timestamp::from_millisecond(newest_ms).ok()?.to_zoned(zone.clone()).date();
+    let newest = Timestamp::from_millisecond(newest_ms).ok()?.to_zoned_datetime(zone.clone()).date();
     let years = (-1..=1).filter_map(|by| at(day(&format!("{}-{text}", newest.year() + by))?));
     if let Some(at_ms) = years.min_by_key(|at_ms| at_ms.abs_diff(bounds.newest_ms)) {
         return Some(at_ms);

@@ -65,6 +65,7 @@
 use std::cell::Cell;
 
 use bytes::Bytes;
+use postcard::{DecodeError, DeserializerError};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -187,7 +188,7 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
 pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Vec<u8>) -> Result<(), TooOld> {
     let _guard = set_current(protocol);
     NEEDED.set(Protocol::FIRST);
-    postcard::to_io(message, bytes).map(drop).map_err(|error| {
+    postcard::to_extend(message, bytes).map_err(|error| {
         let needs = NEEDED.get();
         assert!(needs > protocol, "messages hold only sized sequences: {error}");
         TooOld { needs, spoken: protocol }
@@ -264,8 +265,15 @@ pub fn decode_first<'bytes, T: DeserializeOwned>(
     bytes: &'bytes [u8],
 ) -> Result<(T, &'bytes [u8]), NotAMessage> {
     let _guard = set_current(protocol);
-    postcard::take_from_bytes(bytes)
-        .map_err(|error| NotAMessage::Malformed { what, reason: error.to_string() })
+    postcard::take_from_bytes(bytes).map_err(|error| {
+        // The library displays only the names of its variants.
+        let reason = match error {
+            DeserializerError::Decode(DecodeError::Pop(_)) => "it is truncated",
+            DeserializerError::Decode(DecodeError::BadUtf8) => "it has text that is not UTF-8",
+            _ => "it has an invalid or unknown value",
+        };
+        NotAMessage::Malformed { what, reason: reason.to_owned() }
+    })
 }
 
 /// Records that the message requires protocol `since`, and fails if the current protocol is older.

@@ -112,7 +112,7 @@ impl Lab {
     /// Builds `clock.c`, which shifts a node's clock and slows down its syncs. Returns a path for `LD_PRELOAD`.
     pub fn clock_library(&self) -> String {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/clock.c");
-        self.shell(&format!("cc -shared -fPIC -O1 -o clock.so '{source}'")).expect_code(0);
+        self.shell(&format!("cc -std=gnu23 -shared -fPIC -O1 -o clock.so '{source}'")).expect_code(0);
         self.path().join("clock.so").display().to_string()
     }
 

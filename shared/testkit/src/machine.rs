@@ -27,8 +27,10 @@ impl Machine {
         let library = directory.join("machine.so");
         if !library.exists() {
             fs::write(&source, include_str!("machine.c"))?;
-            let built =
-                Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).args([&library, &source]).status();
+            let built = Command::new("cc")
+                .args(["-std=gnu23", "-shared", "-fPIC", "-O1", "-o"])
+                .args([&library, &source])
+                .status();
             if !built.is_ok_and(|status| status.success()) {
                 return Err(io::Error::other("cannot build machine.c; it needs cc and the Linux headers"));
             }

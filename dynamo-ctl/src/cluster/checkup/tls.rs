@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use dynamo_transport::{Identity, files};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -118,7 +118,7 @@ fn is_address(host: &str) -> bool {
 }
 
 pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ClientConfig::builder_with_provider(Arc::new(dynamo_transport::crypto_provider()))
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
         .dangerous()
@@ -130,7 +130,7 @@ pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStre
 }
 
 fn algorithms() -> WebPkiSupportedAlgorithms {
-    ring::default_provider().signature_verification_algorithms
+    dynamo_transport::crypto_provider().signature_verification_algorithms
 }
 
 /// Checks only that the server holds the key of its certificate.

@@ -86,7 +86,7 @@ struct Names {
 impl Names {
     fn new(fixture: &Fixture) -> Self {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/names.c");
-        fixture.lab.shell(&format!("cc -shared -fPIC -o names.so '{source}'")).expect_code(0);
+        fixture.lab.shell(&format!("cc -std=gnu23 -shared -fPIC -o names.so '{source}'")).expect_code(0);
         let home = fixture.lab.path();
         Self { library: home.join("names.so").display().to_string(), file: home.join("name") }
     }

@@ -96,7 +96,7 @@ pub(crate) struct Context<'a> {
     /// The caller whose next error is not worth a prompt retry.
     pub(crate) final_for: Option<Caller>,
     /// The clients that were answered, and whether they succeeded. Admission control drains them.
-    pub(crate) answered: SmallVec<[(CallId, bool); 2]>,
+    pub(crate) answered: SmallVec<(CallId, bool), 2>,
 }
 
 impl Context<'_> {

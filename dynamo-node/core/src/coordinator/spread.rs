@@ -378,14 +378,14 @@ impl Spread {
     }
 }
 
-fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<[Target; 4]> {
+fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<Target, 4> {
     // An unresponsive owner gets a fallback before it is suspected only if the quorum needs one.
     let has_quorum = options.is_quorum(view, list, |owner| view.members.is_responsive(owner));
     let is_trusted = |node| has_quorum || view.members.is_responsive(node) || !list.holders.contains(&node);
     if has_quorum && list.holders.iter().all(|&owner| view.members.is_up(owner)) {
         return list.holders.iter().map(|&node| Target { node, fallback_for: None }).collect();
     }
-    let mut targets: SmallVec<[Target; 4]> = if options.strict {
+    let mut targets: SmallVec<Target, 4> = if options.strict {
         SmallVec::new()
     } else {
         let takes = |node| can_take(view, list, node) && is_trusted(node);
@@ -401,7 +401,7 @@ fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> Sma
 }
 
 /// The owners in other sites that can take the write now. The rest get a hint, and no fallback.
-fn remote_targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<[Target; 4]> {
+fn remote_targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<Target, 4> {
     let members = view.members;
     let bytes = options.bytes.unwrap_or(0);
     let takes = |&node: &NodeId| {

@@ -10,7 +10,6 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Partitions;
 use shared::wire::Feature;
-use smallvec::smallvec;
 
 use super::discard::Discard;
 use super::slow_start::SlowStart;
@@ -22,6 +21,7 @@ use crate::interface::message::{Body, Replicate, ReplicateEncoded};
 use crate::interface::pending::{HandoffStep, Pending};
 use crate::record::row::Row;
 use crate::record::{Encoded, RecordHash};
+use crate::ring::Nodes;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::store::{Hint, OpKind, StoreQuery};
 use crate::tally::{Tallies, Verdict};
@@ -303,7 +303,7 @@ impl Handoff {
         let leaves = view.state().is_leaving(cx.me.node);
         let (mut tallies, targets) = match route(cx, view, row, self.owner) {
             Route::Keep => return Disposition::Keep,
-            Route::Owner => (Tallies::new(&[smallvec![self.owner]], |_| 1), vec![as_owner(self.owner)]),
+            Route::Owner => (Tallies::new(&[Nodes::from([self.owner])], |_| 1), vec![as_owner(self.owner)]),
             Route::CurrentOwners if flaw!(cx.config, forgets_hints_of_leavers) => return Disposition::Delete,
             Route::CurrentOwners => {
                 let state = view.state();

@@ -20,7 +20,7 @@ use shared::token::PartitionId;
 use places::PositionIndex;
 
 /// A short list of nodes, such as the owners of a partition.
-pub type Nodes = smallvec::SmallVec<[NodeId; 3]>;
+pub type Nodes = smallvec::SmallVec<NodeId, 3>;
 
 /// The ordered replica list of every partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -18,7 +18,7 @@ pub struct PreferenceList {
     /// All owners that receive writes. While the partition moves, that includes both lists.
     pub holders: Nodes,
     /// The lists that must each give a write W acknowledgements: two while the partition moves (rule P14).
-    pub lists: SmallVec<[Nodes; 1]>,
+    pub lists: SmallVec<Nodes, 1>,
     /// The owners in other sites, which the fields above leave out. They receive writes, but never count (rule P20).
     pub remote: Nodes,
     /// The placement version.

@@ -282,7 +282,7 @@ impl Engine {
         let mut batch = OwnedWriteBatch::with_capacity(db.fjall.clone(), count).durability(Some(mode));
 
         let next = db.fjall.seqno();
-        let mut spaces = SmallVec::<[Space; 3]>::new();
+        let mut spaces = SmallVec::<Space, 3>::new();
         for ((space, key), value) in rows {
             if !spaces.contains(&space) {
                 spaces.push(space);

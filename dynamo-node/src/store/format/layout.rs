@@ -85,9 +85,9 @@ pub(crate) fn row_slice(row: &Row) -> ByteView {
 }
 
 /// Like [`row_key`], without allocating for short keys.
-pub(crate) fn lookup_key(row: &Row) -> SmallVec<[u8; 128]> {
-    let mut key = SmallVec::from_slice(&front(row));
-    key.extend_from_slice(row.key().as_bytes());
+pub(crate) fn lookup_key(row: &Row) -> SmallVec<u8, 128> {
+    let mut key = SmallVec::from(front(row));
+    key.extend_from_slice_copy(row.key().as_bytes());
     key
 }
 

@@ -52,8 +52,11 @@ fn run_child(dir: &Path, seed: u32, library: &Path, disk: &Path, fail_at: u32) -
 pub(super) fn preloaded_library(name: &str, folder: &Path) -> PathBuf {
     let library = folder.join(format!("{name}.so"));
     let source = format!("{}/src/store/tests/{name}.c", env!("CARGO_MANIFEST_DIR"));
-    let compiled =
-        Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
+    let compiled = Command::new("cc")
+        .args(["-std=gnu23", "-shared", "-fPIC", "-O1", "-o"])
+        .arg(&library)
+        .arg(source)
+        .status();
     assert!(compiled.unwrap().success(), "whatever links this test compiles a page of C");
     library
 }

@@ -40,6 +40,12 @@ impl Unusable {
     }
 }
 
+/// Every algorithm of ring, the cryptography library that all programs use.
+#[expect(deprecated, reason = "only because ring has no post-quantum algorithms, as the manual states")]
+pub fn crypto_provider() -> CryptoProvider {
+    ring::default_provider()
+}
+
 /// The fixed set of algorithms, with a single key exchange. AES-128 is preferred, since QUIC requires it
 /// anyway.
 pub(crate) fn provider() -> Arc<CryptoProvider> {
@@ -50,7 +56,7 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
             ring::cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
         ],
         kx_groups: vec![ring::kx_group::X25519],
-        ..ring::default_provider()
+        ..crypto_provider()
     })
 }
 
@@ -98,7 +104,7 @@ impl Credentials {
     }
 
     fn tcp_config(&self, key: &Arc<CertifiedKey>) -> Result<rustls::ServerConfig, rustls::Error> {
-        let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
             .with_protocol_versions(&[&TLS13, &TLS12])?
             .with_client_cert_verifier(Arc::new(crate::pki::trust::OptionalClientAuth {
                 all: self.trust.client_verifier(),

@@ -49,7 +49,7 @@ impl S3 {
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .collect();
         // Fails only if a provider is already installed.
-        _ = rustls::crypto::ring::default_provider().install_default();
+        _ = dynamo_transport::crypto_provider().install_default();
         let store = credentials::builder(&variables)?.with_bucket_name(bucket).build();
         let store = store.map_err(|error| {
             if error.to_string().contains("builder error")

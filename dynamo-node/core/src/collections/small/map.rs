@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 
 /// Allocates only beyond `N` entries.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct SmallMap<K, V, const N: usize>(SmallVec<[(K, V); N]>);
+pub struct SmallMap<K, V, const N: usize>(SmallVec<(K, V), N>);
 
 type Iter<'a, K, V> = iter::Map<slice::Iter<'a, (K, V)>, fn(&(K, V)) -> (&K, &V)>;
 
@@ -44,7 +44,7 @@ impl<K, V, const N: usize> SmallMap<K, V, N> {
 
     /// Visits the entries in the order of their keys.
     pub fn retain(&mut self, mut keeps: impl FnMut(&K, &mut V) -> bool) {
-        self.0.retain(|(key, value)| keeps(key, value));
+        self.0.retain_mut(|(key, value)| keeps(key, value));
         if self.0.len() <= N {
             self.0.shrink_to_fit();
         }
@@ -102,7 +102,7 @@ impl<K: Ord, V, const N: usize> Extend<(K, V)> for SmallMap<K, V, N> {
 /// Of equal keys the last wins. Sorting keeps this fast for input in any order.
 impl<K: Ord, V, const N: usize> FromIterator<(K, V)> for SmallMap<K, V, N> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
-        let mut entries = SmallVec::<[(K, V); N]>::from_iter(entries);
+        let mut entries = SmallVec::<(K, V), N>::from_iter(entries);
         if !entries.is_sorted_by(|left, right| left.0 < right.0) {
             entries.reverse();
             entries.sort_by(|left, right| left.0.cmp(&right.0));

@@ -58,7 +58,7 @@ impl Get {
         let is_late = self.caller.is_some() && cx.now.monotonic >= self.hedge_targets_at;
         if !all_count || !agree || is_late || !self.misplaced.is_empty() {
             let hedge_targets = std::mem::take(&mut self.hedge_targets);
-            self.others.extend_from_slice(&hedge_targets);
+            self.others.extend(&hedge_targets);
             // Otherwise the first reads are still to be sent, and will include these targets.
             if self.hedge_at.is_none() {
                 self.send_reads(cx, view, op, |node| hedge_targets.iter().any(|hedge| hedge.node == node));

@@ -40,7 +40,7 @@ use crate::time::Instant;
 use crate::view::View;
 
 /// The nodes to query, usually three.
-type Targets = SmallVec<[Target; 3]>;
+type Targets = SmallVec<Target, 3>;
 
 /// The state of one get.
 #[derive(Debug)]

@@ -342,7 +342,7 @@ impl Put {
         // Release 0.1 does not accept pre-encoded records.
         let accepts_encoded = view.state().protocol.supports(Feature::EncodedRecords);
         let encoded = if accepts_encoded { write_result.encoded } else { None };
-        let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();
+        let targets: SmallVec<Target, 4> = self.spread.targets().collect();
         targets.into_iter().for_each(|target| self.send_to(cx, op, target, encoded.as_ref()));
     }
 

@@ -29,7 +29,7 @@ enum Sent<'a> {
 pub(super) struct Versions {
     record: Option<Arc<Record>>,
     /// The records that came with their values.
-    whole: SmallVec<[Arc<Record>; 1]>,
+    whole: SmallVec<Arc<Record>, 1>,
     /// The first summary, and whether another one disagrees with it.
     summary: Option<Summary>,
     has_other_summary: bool,

@@ -71,12 +71,12 @@ pub(super) struct Poll {
     pub(super) have_proposal: Nodes,
     pub(super) found: Findings,
     /// The replica lists of every site, each of which must give a majority.
-    lists: SmallVec<[Nodes; 1]>,
+    lists: SmallVec<Nodes, 1>,
     /// How many of them have the old owners. These come first.
     old_lists: usize,
     /// The votes that no other can replace. An owner needs its own, because it asks others before its sync.
     required: Nodes,
-    voters: SmallVec<[(NodeId, Status); 4]>,
+    voters: SmallVec<(NodeId, Status), 4>,
 }
 
 impl Poll {
@@ -112,8 +112,8 @@ impl Poll {
         let owners = view.placed(&request.row).readers();
         let is_owner = owners.contains(&cx.me.node);
         let required = match is_owner {
-            true if !flaw!(cx.config, sends_before_sync) => Nodes::from_slice(&[cx.me.node]),
-            false if !flaw!(cx.config, former_owner_needs_majority) => Nodes::from_slice(owners),
+            true if !flaw!(cx.config, sends_before_sync) => Nodes::from([cx.me.node]),
+            false if !flaw!(cx.config, former_owner_needs_majority) => Nodes::from(owners),
             _ => Nodes::new(),
         };
         let is_released = match request.question {
