@@ -182,8 +182,8 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
             .last_seen();
     // Use an absolute path, so that copied commands work in any directory.
     let file = cli.config.as_deref().map(|path| std::path::absolute(path).unwrap_or(path.to_owned()));
-    let file = file.map(|path| format!(" --config {}", quoted(&path.to_string_lossy()))).unwrap_or_default();
-    let chosen = cli.profile.as_ref().map(|name| format!(" --profile {name}")).unwrap_or_default();
+    let file = file.map_or_default(|path| format!(" --config {}", quoted(&path.to_string_lossy())));
+    let chosen = cli.profile.as_ref().map_or_default(|name| format!(" --profile {name}"));
     Ok(Origin {
         input: Input::Live(Box::new(poller)),
         ctl: format!("dynamo-ctl{file}{chosen}"),

@@ -26,6 +26,6 @@ impl SentOnce {
 
     /// Takes the ids to send with a put for `token`.
     pub fn take(&mut self, token: Token) -> Vec<RequestId> {
-        self.0.get_mut(usize::from(token.eighth())).map(std::mem::take).unwrap_or_default()
+        self.0.get_mut(usize::from(token.eighth())).map_or_default(std::mem::take)
     }
 }

@@ -81,7 +81,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
 fn decode_utf16(bytes: &[u8], encoding: Encoding) -> Result<String, NotText> {
     let mut text = String::with_capacity(bytes.len() / 2);
     let corrupt = |text: &str| NotText::Damaged { line: line_at(text.as_bytes(), text.len()) };
-    for character in char::decode_utf16(bytes.chunks_exact(2).map(|pair| unit(pair, encoding))) {
+    for character in char::decode_utf16(bytes.as_chunks::<2>().0.iter().map(|pair| unit(pair, encoding))) {
         text.push(character.map_err(|_| corrupt(&text))?);
     }
     if bytes.len().is_multiple_of(2) { Ok(text) } else { Err(corrupt(&text)) }

@@ -37,7 +37,7 @@ pub(super) fn by_task(root: Command) -> Command {
 }
 
 fn describe(command: &Command) -> String {
-    let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+    let about = command.get_about().map_or_default(ToString::to_string);
     match command.get_visible_aliases().collect::<Vec<_>>().as_slice() {
         [] => about,
         [alias] => format!("{about} [alias: {alias}]"),

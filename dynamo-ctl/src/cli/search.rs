@@ -132,7 +132,7 @@ fn whole_help(command: &Command) -> String {
 }
 
 fn about(command: &Command) -> String {
-    command.get_about().map(ToString::to_string).unwrap_or_default()
+    command.get_about().map_or_default(ToString::to_string)
 }
 
 /// The command's own flags.
@@ -146,7 +146,7 @@ pub(super) fn long(flag: &Arg) -> &str {
 }
 
 pub(super) fn help(flag: &Arg) -> String {
-    flag.get_help().map(ToString::to_string).unwrap_or_default()
+    flag.get_help().map_or_default(ToString::to_string)
 }
 
 /// The start of a flag's help.

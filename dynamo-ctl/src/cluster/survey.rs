@@ -128,7 +128,7 @@ pub(crate) fn with_recovery_hint(app: &App, problem: Problem) -> Problem {
         return Problem { hint: hint.or(problem.hint), ..problem };
     }
     let credentials = app.profile().ok().and_then(|(_, profile)| profile.credentials(Plane::Look).ok());
-    let members = credentials.map(|own| peer_cache(own.identity().cluster).last_seen()).unwrap_or_default();
+    let members = credentials.map_or_default(|own| peer_cache(own.identity().cluster).last_seen());
     if members.is_empty() {
         return problem;
     }

@@ -190,7 +190,7 @@ pub(crate) fn patch(before: &BucketConfig, after: &BucketConfig) -> BucketConfig
 /// The keys that differ, as in `ttl 1h -> 2h`. For a new bucket, its keys.
 pub(crate) fn describe(before: Option<&BucketConfig>, after: &BucketConfig) -> String {
     let keys = |bucket: &BucketConfig| toml::Table::try_from(BucketEntry::of(bucket)).unwrap_or_default();
-    let old = before.map(keys).unwrap_or_default();
+    let old = before.map_or_default(keys);
     let new = keys(after);
     let shown = |value: Option<&toml::Value>| {
         value.map_or("default".to_owned(), |value| {

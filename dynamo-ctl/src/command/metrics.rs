@@ -1,7 +1,6 @@
 //! `metrics`: the findings of `doctor` in the text format of Prometheus.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 
 use dynamo_client::findings::{Check, Diagnosis, Severity};
@@ -110,7 +109,7 @@ async fn serve(listener: TcpListener, text: watch::Receiver<String>) {
         let service = service_fn(move |_| {
             let mut page = hyper::Response::new(text.borrow().clone());
             page.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; version=0.0.4"));
-            std::future::ready(Ok::<_, Infallible>(page))
+            std::future::ready(Ok::<_, !>(page))
         });
         scrapes.spawn(timeout(
             SCRAPE_TIMEOUT,

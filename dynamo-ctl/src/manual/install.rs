@@ -155,7 +155,7 @@ impl Install {
 
 /// Whether the file is named like one of our man pages or completion scripts.
 fn has_our_name(path: &Path) -> bool {
-    let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = path.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
     let name = name.trim_start_matches('_');
     name.starts_with("dynamo-") || name.starts_with("dynamo.")
 }

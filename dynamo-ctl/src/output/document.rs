@@ -22,7 +22,7 @@ pub trait Item: Serialize + Sized + 'static {
 
     /// The text that `-o name` prints. Defaults to the first column.
     fn name(&self) -> String {
-        Self::COLUMNS.first().map(|column| (column.cell)(self).text).unwrap_or_default()
+        Self::COLUMNS.first().map_or_default(|column| (column.cell)(self).text)
     }
 
     /// The headings of the narrow or the wide table.

@@ -113,7 +113,7 @@ fn with_natural_nodes(items: &dyn Rows, shape: &Shape, order: Vec<usize>) -> Vec
     let Some(column) = items.headings(true).iter().take(2).position(is_node) else {
         return order;
     };
-    let name = |row| items.cells(row, true).into_iter().nth(column).map(|cell| cell.text).unwrap_or_default();
+    let name = |row| items.cells(row, true).into_iter().nth(column).map_or_default(|cell| cell.text);
     let mut named: Vec<_> = order.into_iter().map(|row| (name(row), row)).collect();
     if by.starts_with('-') {
         named.sort_by(|one, other| natural(&other.0, &one.0));

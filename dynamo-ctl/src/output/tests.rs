@@ -221,7 +221,7 @@ fn errors_follow_the_output_format() {
     let problem = Problem::usage("no");
     let (mut output, _, err) = captured(Some(Format::Json), false);
     output.problem(&problem);
-    assert!(serde_json::from_str::<Value>(&err.text()).unwrap()["code"] == "usage");
+    assert_eq!(serde_json::from_str::<Value>(&err.text()).unwrap()["code"], "usage");
     let (mut output, _, err) = captured(None, false);
     output.problem(&problem);
     assert_eq!(err.text(), "error: no\n");

@@ -65,9 +65,9 @@ impl Tracker {
         }
         let in_history = view.history.iter().find(|change| change.operation == Some(operation.id));
         let change = if is_cancelled(operation) { None } else { in_history };
-        let before: BTreeMap<PartitionId, &Vec<NodeId>> = change
-            .map(|change| change.before.iter().map(|(partition, list)| (*partition, list)).collect())
-            .unwrap_or_default();
+        let before: BTreeMap<PartitionId, &Vec<NodeId>> = change.map_or_default(|change| {
+            change.before.iter().map(|(partition, list)| (*partition, list)).collect()
+        });
         let is_up = |node: &NodeId| {
             let known = view.nodes.iter().find(|known| known.node == *node);
             known.is_some_and(|known| known.status != Status::Lost && known.liveness != Some(Liveness::Down))

@@ -353,7 +353,7 @@ mod tests {
             held_up(&forms),
             ["tombstone collection is blocked (oldest tombstone 2h0m): node-3 does not answer"]
         );
-        assert!(held_up(&[PurgeStatusForm::new(&Reaping::default(), &map)]).is_empty());
+        assert_eq!(held_up(&[PurgeStatusForm::new(&Reaping::default(), &map)]), [] as [String; 0]);
     }
 
     #[test]

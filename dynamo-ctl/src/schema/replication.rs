@@ -115,7 +115,7 @@ mod tests {
     fn a_running_change_and_an_incomplete_cancellation_are_described() {
         let mut view = sample::view();
         let mut report = ReplicationReport::unchanged(Quorum::DEFAULT, 6);
-        assert!(ReplicationForm::new(&report, &view).lines().is_empty());
+        assert_eq!(ReplicationForm::new(&report, &view).lines(), [] as [String; 0]);
 
         report.operations.insert(sample::OPERATION, ReplicasChange::new(3, 5));
         report.partitions.insert(Quorum::majority(5).unwrap(), 2);

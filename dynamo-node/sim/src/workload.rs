@@ -206,7 +206,7 @@ impl Workload {
                 (OperationId::Read(read), Verb::Get(Get { bucket, key, r: quorum, strict: job.strict }))
             }
             ClientAction::Write { context, deletes, ttl_ms, durability, is_forged } => {
-                let seen = context.as_ref().map(|context| context.seen.clone()).unwrap_or_default();
+                let seen = context.as_ref().map_or_default(|context| context.seen.clone());
                 // Clocks show whole milliseconds.
                 let expires_us = ttl_ms.map(|ttl_ms| (world.now_us / 1_000 + ttl_ms) * 1_000);
                 let write = self.history.begin_write(WriteEntry {

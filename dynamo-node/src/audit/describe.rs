@@ -130,8 +130,7 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
         }
         Command::AcknowledgeLoss => ("acknowledge data loss".to_owned(), json!({ "acknowledge_loss": {} })),
         Command::InstallCertificate(pem) => {
-            let serial =
-                dynamo_transport::Identity::from_pem(pem).map(|identity| identity.serial).unwrap_or_default();
+            let serial = dynamo_transport::Identity::from_pem(pem).map_or_default(|identity| identity.serial);
             (
                 format!("install the certificate {serial}"),
                 json!({ "install_certificate": { "serial": serial } }),

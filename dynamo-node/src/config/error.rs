@@ -18,7 +18,7 @@ pub enum ConfigError {
     #[error("cannot read {}: {source}", .path.display())]
     Unreadable { path: PathBuf, source: io::Error },
     /// The file's contents are invalid.
-    #[error("{}{}: {reason}", .path.display(), .line.map(|line| format!(":{line}")).unwrap_or_default())]
+    #[error("{}{}: {reason}", .path.display(), .line.map_or_default(|line| format!(":{line}")))]
     Invalid {
         path: PathBuf,
         /// The line, counted from 1, or `None` if the key is absent.

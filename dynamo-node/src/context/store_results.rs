@@ -76,7 +76,7 @@ impl Completions {
 
     /// Takes a shard's completions. The shard must handle them before the node's next turn.
     pub(crate) fn take(&self, shard: ShardId) -> Batches {
-        self.lock().shard_queues.get_mut(shard.index()).map(std::mem::take).unwrap_or_default().batches
+        self.lock().shard_queues.get_mut(shard.index()).map_or_default(std::mem::take).batches
     }
 
     /// Takes the completions of all queues, for the node's turn.

@@ -45,7 +45,7 @@ pub(crate) fn check_restart(
     recorded: Option<SocketAddr>,
 ) -> StartCheck {
     let config = if reload::is_rereadable(running) { reload::reread(running) } else { Ok(running.clone()) };
-    let edited = config.as_ref().map(|config| edited(config, loaded)).unwrap_or_default();
+    let edited = config.as_ref().map_or_default(|config| edited(config, loaded));
     let own = running.gateway.addresses().chain(running.http.listen).chain([running.listen]);
     let own: Vec<u16> = own.map(|address| address.port()).collect();
     let checked = config.and_then(|config| {

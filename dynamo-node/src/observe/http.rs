@@ -9,7 +9,6 @@
 //! There is no authentication, so no route changes anything or reveals stored data.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -105,7 +104,7 @@ async fn accept(listener: TcpListener, archiver: Archiver, lifecycle: Arc<Lifecy
 
 async fn serve(stream: TcpStream, archiver: Archiver, lifecycle: Arc<Lifecycle>) {
     let respond = async |request: Request<Incoming>| {
-        Ok::<_, Infallible>(page(request.method(), request.uri().path(), &archiver, &lifecycle).await)
+        Ok::<_, !>(page(request.method(), request.uri().path(), &archiver, &lifecycle).await)
     };
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);

@@ -259,8 +259,7 @@ impl Peers {
 
     /// The send queues that have changed since the last call.
     pub(crate) fn take_backlogs(&mut self) -> Vec<(NodeId, Backlog)> {
-        let delay_to =
-            |&node: &NodeId| self.shared_connection(node).map(Connection::queue_delay).unwrap_or_default();
+        let delay_to = |&node: &NodeId| self.shared_connection(node).map_or_default(Connection::queue_delay);
         let delays: Vec<_> = self.table.keys().map(delay_to).collect();
         let changed = self.table.iter_mut().zip(delays).filter_map(|((&node, peer), delay)| {
             Some((node, peer.backlog.sample(delay, peer.distance.base_us().unwrap_or(0) / 1_000)?))

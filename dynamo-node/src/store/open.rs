@@ -112,7 +112,7 @@ impl Store {
             state.schedule_replay_flush();
         }
         state.load_usage();
-        state.report_pre_open_losses(&pre_open_loss.map(|lost| lost.arcs).unwrap_or_default());
+        state.report_pre_open_losses(&pre_open_loss.map_or_default(|lost| lost.arcs));
         let store = start(&state).map_err(OpenError::at(dir))?;
         Ok(Opened { store, durable })
     }

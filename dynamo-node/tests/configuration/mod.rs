@@ -60,7 +60,7 @@ pub(crate) fn page() -> Page {
         let title = if table.is_empty() { "Keys".to_owned() } else { format!("The [{table}] table") };
         text += &["\n## ", &title, "\n\n"].concat();
         if !table.is_empty() {
-            text += about.first().map(String::as_str).unwrap_or_default();
+            text += about.first().map_or_default(String::as_str);
             text += "\n\n";
         }
         for setting in
@@ -139,10 +139,7 @@ fn without_number(paragraph: &str) -> String {
     match stated.split_once(": ") {
         Some((_, why)) => {
             let mut letters = why.chars();
-            letters
-                .next()
-                .map(|first| first.to_uppercase().collect::<String>() + letters.as_str())
-                .unwrap_or_default()
+            letters.next().map_or_default(|first| first.to_uppercase().collect::<String>() + letters.as_str())
         }
         None => String::new(),
     }

@@ -106,7 +106,7 @@ fn ring(model: &Model) -> Sheet {
             Value::Rate(range.bytes_per_s),
             Value::Count(range.stored_bytes),
             text_cell(range.owners.join(" ")),
-            text_cell(range.mark.map(|mark| format!("{mark:?}").to_lowercase()).unwrap_or_default()),
+            text_cell(range.mark.map_or_default(|mark| format!("{mark:?}").to_lowercase())),
         ]
     });
     Sheet {

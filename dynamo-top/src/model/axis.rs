@@ -85,7 +85,7 @@ pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
 
 /// Describes an event, prefixed with its node's name.
 pub fn describe(state: &ClusterState, entry: &Entry) -> String {
-    let name = entry.node.map(|node| state.name_of(node) + " ").unwrap_or_default();
+    let name = entry.node.map_or_default(|node| state.name_of(node) + " ");
     name + &super::events::text(state, entry)
 }
 

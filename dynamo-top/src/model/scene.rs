@@ -204,7 +204,7 @@ impl<'a> Scene<'a> {
     /// The sites in which the quorums apply.
     pub fn sites(&self) -> Sites {
         let map = self.app.state.latest.map.as_ref();
-        map.map(|map| Sites::of_map(self.has_local_quorums(), map)).unwrap_or_default()
+        map.map_or_default(|map| Sites::of_map(self.has_local_quorums(), map))
     }
 
     /// Whether any peer reported the node down.

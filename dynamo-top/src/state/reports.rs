@@ -229,7 +229,7 @@ impl Summary for Resources {
                 descriptors_limit: report.descriptors_limit,
                 compaction_backlog: report.compaction_backlog,
                 peers: report.peers.clone(),
-                ports: source.clients().map(|clients| clients.ports.clone()).unwrap_or_default(),
+                ports: source.clients().map_or_default(|clients| clients.ports.clone()),
             })
         };
         latest.polled().filter_map(|(address, source)| Some((address, resources(source)?))).collect()

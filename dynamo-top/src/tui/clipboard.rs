@@ -40,6 +40,6 @@ mod tests {
         let mut written = Vec::new();
         assert_eq!(copy(&mut written, "").unwrap(), "nothing to copy");
         assert_eq!(copy(&mut written, &"x".repeat(9000)).unwrap(), "too long to copy: 9000 bytes");
-        assert!(written.is_empty());
+        assert_eq!(written, [] as [u8; 0]);
     }
 }

@@ -79,7 +79,7 @@ pub fn largest_keys(model: &Model, zone: &TimeZone) -> Listing {
         (None, None) if model.head.is_replay || model.head.up == 0 => return unknown,
         (None, None) => "scanning; leave this pane to cancel".to_owned(),
     };
-    let when = scan.at_ms.map(|at_ms| format!(" at {}", text::time(at_ms, zone))).unwrap_or_default();
+    let when = scan.at_ms.map_or_default(|at_ms| format!(" at {}", text::time(at_ms, zone)));
     let description = format!("of {}{when}", scan.bucket.as_deref().unwrap_or("all buckets"));
     Listing { description, rows: scan.rows.iter().map(row).collect(), empty, ..unknown }
 }

@@ -55,7 +55,7 @@ fn row(client: &ClientRow) -> Row {
         Value::Share(client.work_share),
     ];
     let detail = |error: &ErrorCount| {
-        let bucket = error.bucket.as_ref().map(|bucket| format!(" in bucket {bucket}")).unwrap_or_default();
+        let bucket = error.bucket.as_ref().map_or_default(|bucket| format!(" in bucket {bucket}"));
         format!("{}{bucket}: {} in the last minute", label(error), error.count)
     };
     Row { values, is_problem: client.errors_per_s > 0.0, details: client.errors.iter().map(detail).collect() }

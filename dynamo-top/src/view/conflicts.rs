@@ -99,7 +99,7 @@ pub fn versions(model: &Model, zone: &TimeZone) -> Listing {
     let Some(detail) = &model.conflict_detail else {
         return Listing { empty: "no key is selected: open one in the conflicts pane".to_owned(), ..listing };
     };
-    let when = detail.at_ms.map(|at_ms| format!(" at {}", text::time(at_ms, zone))).unwrap_or_default();
+    let when = detail.at_ms.map_or_default(|at_ms| format!(" at {}", text::time(at_ms, zone)));
     listing.description = format!("of {} in {}{when}", text::key(detail.key.as_bytes()), detail.bucket);
     listing.empty = match (&detail.error, detail.at_ms) {
         (Some(error), _) => format!("cannot read the versions: {error}"),

@@ -107,7 +107,7 @@ fn clock(canvas: &Canvas<'_>) -> (String, Role) {
     let head = &canvas.model.head;
     let time =
         if head.at_ms == 0 { String::new() } else { format!(" {}", text::time(head.at_ms, canvas.zone)) };
-    let age = head.age_ms.map(|age| format!(" {}", text::duration(age))).unwrap_or_default();
+    let age = head.age_ms.map_or_default(|age| format!(" {}", text::duration(age)));
     match (head.mode, head.freshness) {
         (Mode::Frozen, _) => (format!("FROZEN{time}"), Role::Accent),
         (Mode::Live, Freshness::Live) if head.is_replay => (format!("REPLAY{time}"), Role::Accent),

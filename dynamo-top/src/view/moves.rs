@@ -55,7 +55,7 @@ pub fn is_active(model: &Model) -> bool {
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let moves = &canvas.model.moves;
     let rate = moves.bytes_per_s.filter(|rate| *rate > 0.0);
-    let rate = rate.map(|rate| format!("{}B/s", text::amount(Some(rate)))).unwrap_or_default();
+    let rate = rate.map_or_default(|rate| format!("{}B/s", text::amount(Some(rate))));
     let limit =
         moves.limit_bytes_per_s.map(|limit| format!("  limit {}B/s per node", text::count(Some(limit))));
     let paused = if moves.is_paused { "  PAUSED" } else { "" };

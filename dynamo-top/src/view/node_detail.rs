@@ -38,7 +38,7 @@ pub fn listing(model: &Model, zone: &TimeZone) -> Listing {
 fn summary(node: &NodeDetail) -> [String; 4] {
     let bytes = |bytes: Option<u64>| count(bytes) + if bytes.is_some() { "B" } else { "" };
     let of = |used, limit: Option<u64>| {
-        Value::Exact(used).human() + &limit.map(|limit| format!(" of {limit}")).unwrap_or_default()
+        Value::Exact(used).human() + &limit.map_or_default(|limit| format!(" of {limit}"))
     };
     let ports: Vec<_> = node
         .ports

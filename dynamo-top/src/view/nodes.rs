@@ -86,7 +86,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect, remark: &[Span<'static>]) {
     let has_remark = !remark.is_empty() && area.height > 2 * FRAME_ROWS;
     let room = usize::from(area.height.saturating_sub(FRAME_ROWS + u16::from(has_remark)));
     let hidden = shown.len().saturating_sub(room);
-    let skew = canvas.model.nodes.skew.map(|skew| format!("load skew {skew:.2}")).unwrap_or_default();
+    let skew = canvas.model.nodes.skew.map_or_default(|skew| format!("load skew {skew:.2}"));
     let frame = Frame {
         name: "Nodes",
         description: &sites(canvas.model),

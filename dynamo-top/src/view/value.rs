@@ -77,11 +77,11 @@ impl Value {
         match self {
             Self::Text(text) => text.clone(),
             Self::Labelled(id, _) => (*id).to_owned(),
-            Self::Rate(rate) | Self::Share(rate) => rate.map(|rate| rate.to_string()).unwrap_or_default(),
+            Self::Rate(rate) | Self::Share(rate) => rate.map_or_default(|rate| rate.to_string()),
             Self::Time(at_ms) => text::stamp(*at_ms),
             Self::Unset => String::new(),
             Self::Count(count) | Self::Exact(count) | Self::Us(count) | Self::Ms(count) => {
-                count.map(|count| count.to_string()).unwrap_or_default()
+                count.map_or_default(|count| count.to_string())
             }
         }
     }

@@ -279,7 +279,7 @@ fn may_be_repeated(argument: &Arg) -> bool {
 
 /// The first line of a help text.
 fn summary(help: Option<&clap::builder::StyledStr>) -> String {
-    let help = help.map(ToString::to_string).unwrap_or_default();
+    let help = help.map_or_default(ToString::to_string);
     help.lines().next().unwrap_or_default().to_owned()
 }
 
@@ -370,7 +370,7 @@ mod tests {
     #[test]
     fn options_complete_by_prefix_and_only_once() {
         assert_eq!(words("tool node join --pro"), ["--profile"]);
-        assert!(words("tool node join --profile x --pro").is_empty());
+        assert_eq!(words("tool node join --profile x --pro"), [] as [String; 0]);
         assert_eq!(words("tool node join -"), ["n0-here"; 0]);
         assert_eq!(words("tool node join -0"), ["-0"]);
     }

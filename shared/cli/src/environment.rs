@@ -67,7 +67,7 @@ fn with_variables(command: Command, is_enabled: &dyn Fn(&str, &OsStr) -> bool) -
 fn given(matches: &ArgMatches) -> BTreeSet<String> {
     let is_typed = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
     let own = matches.ids().map(clap::Id::as_str).filter(|id| is_typed(id)).map(str::to_owned);
-    let child = matches.subcommand().map(|(_, child)| given(child)).unwrap_or_default();
+    let child = matches.subcommand().map_or_default(|(_, child)| given(child));
     own.chain(child).collect()
 }
 

@@ -56,13 +56,13 @@ impl Manual<'_> {
     fn page(&self, command: &Command, name: &str, parent: Option<&str>) -> Page {
         let mut roff = Roff::new();
         heading(&mut roff, "NAME");
-        let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+        let about = command.get_about().map_or_default(ToString::to_string);
         roff.text([roman(format!("{name} - {}", about.trim_end_matches('.')))]);
         heading(&mut roff, "SYNOPSIS");
         roff.text(synopsis(command));
         heading(&mut roff, "DESCRIPTION");
         let description = command.get_long_about().or(command.get_about());
-        paragraphs(&mut roff, &description.map(ToString::to_string).unwrap_or_default());
+        paragraphs(&mut roff, &description.map_or_default(ToString::to_string));
         let aliases: Vec<&str> = command.get_visible_aliases().collect();
         if !aliases.is_empty() {
             roff.control("PP", []).text([roman("Aliases: "), bold(aliases.join(", "))]);
@@ -200,7 +200,7 @@ fn option(roff: &mut Roff, argument: &Arg) {
         roff.text(option_syntax(argument, ", "));
     }
     let long = argument.get_long_help();
-    let help = long.or(argument.get_help()).map(ToString::to_string).unwrap_or_default();
+    let help = long.or(argument.get_help()).map_or_default(ToString::to_string);
     for (at, paragraph) in help.split("\n\n").enumerate() {
         if at > 0 {
             roff.control("IP", []);
@@ -235,7 +235,7 @@ fn values(roff: &mut Roff, argument: &Arg) {
     }
     roff.control("RS", []);
     for value in shown {
-        let help = value.get_help().map(ToString::to_string).unwrap_or_default();
+        let help = value.get_help().map_or_default(ToString::to_string);
         roff.control("TP", []).text([bold(value.get_name())]).text(inline::render_help(&help));
     }
     roff.control("RE", []);
@@ -256,13 +256,13 @@ fn commands(roff: &mut Roff, command: &Command, sections: &[Section]) {
         }
         roff.control("TP", []);
         roff.text([bold(name_of(child)), roman("(1)")]);
-        roff.text(inline::render_help(&child.get_about().map(ToString::to_string).unwrap_or_default()));
+        roff.text(inline::render_help(&child.get_about().map_or_default(ToString::to_string)));
     }
 }
 
 /// The example lines of a command's help, without their heading.
 pub fn examples_of(command: &Command) -> Vec<String> {
-    let help = command.get_before_help().map(ToString::to_string).unwrap_or_default();
+    let help = command.get_before_help().map_or_default(ToString::to_string);
     help.replace("\\\n    ", "").lines().skip(1).map(|line| line.trim().to_owned()).collect()
 }
 

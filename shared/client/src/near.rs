@@ -52,6 +52,6 @@ mod tests {
         let known: Vec<Name> = ["sessions", "session", "default"].map(|name| name.parse().unwrap()).into();
         let found = near("sesions", &known);
         assert_eq!(found.iter().map(Name::as_str).collect::<Vec<_>>(), ["sessions", "session"]);
-        assert!(near("carts", &known).is_empty());
+        assert_eq!(near("carts", &known), []);
     }
 }

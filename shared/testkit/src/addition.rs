@@ -34,7 +34,7 @@ impl ExtraNode<'_> {
 
     fn file(&self, listen: SocketAddr) -> String {
         let seeds: Vec<String> = self.seeds.iter().map(|seed| format!("\"{seed}\"")).collect();
-        let zone = self.zone.map(|zone| format!("zone = \"{zone}\"\n")).unwrap_or_default();
+        let zone = self.zone.map_or_default(|zone| format!("zone = \"{zone}\"\n"));
         let name = self.name;
         let seeds = seeds.join(", ");
         format!(

@@ -96,7 +96,7 @@ pub fn compare(dir: &Path, programs: &[&str], pages: &[Page]) {
 
 fn files_of(dir: &Path, programs: &[&str]) -> Vec<PathBuf> {
     let is_theirs = |path: &PathBuf| {
-        let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+        let name = path.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
         programs.iter().any(|program| name.trim_start_matches('_').starts_with(program))
     };
     let entries = fs::read_dir(dir).expect("the folder is in the repository");

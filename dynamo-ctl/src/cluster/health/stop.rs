@@ -40,7 +40,7 @@ pub(crate) fn if_stopped(survey: &Survey, stopping: &[NodeId], needs_majorities:
     for node in nodes.iter_mut().filter(|node| site.is_some() && !node.is_lost) {
         node.presence = survey.snapshot.presence(node.view.node);
     }
-    let place = site.map(|site| format!(" in zone {site}")).unwrap_or_default();
+    let place = site.map_or_default(|site| format!(" in zone {site}"));
     let members: Vec<NodeId> = nodes.iter().map(|member| member.view.node).collect();
     let member = |id| nodes.iter().find(|member| member.view.node == id);
 
@@ -62,7 +62,7 @@ pub(crate) fn if_stopped(survey: &Survey, stopping: &[NodeId], needs_majorities:
                 survey.snapshot.quorums().partitions(ring, &members, presence, lacks, demand)
             });
             let (requests, failing) = failures(stopping, &before, &after)?;
-            let scope = bucket.map(|name| format!(" of bucket {name}")).unwrap_or_default();
+            let scope = bucket.map_or_default(|name| format!(" of bucket {name}"));
             Some(format!(
                 "{requests} would fail in {failing} of {} partitions{scope}{place} (N={} R={} W={})",
                 ring.len(),

@@ -42,7 +42,7 @@ pub(super) fn write_cluster<S: Serializer>(config: &ClusterConfig, to: S) -> Res
 pub(super) fn bucket_config(entry: &Bucket, reported: Option<&BucketConfig>) -> BucketConfig {
     let options = reported.map(|config| config.clone().into_parts().1);
     let mut bucket = BucketConfig::from_parts(entry.clone(), options.unwrap_or_default());
-    bucket.collection_limits = reported.map(|config| config.collection_limits).unwrap_or_default();
+    bucket.collection_limits = reported.map_or_default(|config| config.collection_limits);
     bucket.local_conditions = reported.is_some_and(|config| config.local_conditions);
     bucket
 }

@@ -115,7 +115,7 @@ impl Subcommand for BackupCreate {
             .filter_map(|id| dir.manifest(id).ok())
             .find(|last| last.scope == manifest.scope);
         let (base, mut base_roots, mut base_digests, base_ended_ms) =
-            last.map(|last| (last.buckets, last.roots, last.digests, last.ended_ms)).unwrap_or_default();
+            last.map_or_default(|last| (last.buckets, last.roots, last.digests, last.ended_ms));
         // Naming digests that are gone would make this backup look overtaken.
         let present = dir.names("digests")?;
         base_digests.retain(|_, name| present.contains(name));

@@ -93,7 +93,7 @@ impl Subcommand for ClusterExport {
 
 /// The names that are in every certificate, and valid in a cluster file.
 fn shared_names<'a>(mut nodes: impl Iterator<Item = &'a Listeners>) -> Vec<String> {
-    let mut names = nodes.next().map(|first| first.names.clone()).unwrap_or_default();
+    let mut names = nodes.next().map_or_default(|first| first.names.clone());
     names.retain(|name| parse_san(name).is_ok());
     for node in nodes {
         names.retain(|name| node.names.contains(name));

@@ -75,6 +75,6 @@ impl Item for Setting {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("SETTING", |row| cell(&row.name)),
         Column::new("VALUE", |row| cell(&row.value)),
-        Column::new("ORIGIN", |row| cell(row.origin.as_ref().map(variant_name).unwrap_or_default())),
+        Column::new("ORIGIN", |row| cell(row.origin.as_ref().map_or_default(variant_name))),
     ];
 }

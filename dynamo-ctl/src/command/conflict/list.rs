@@ -187,7 +187,7 @@ impl ConflictList {
             items.iter().try_for_each(|item| keys.print(output, &item.written))?;
             output.flush()?;
         } else {
-            let scope = head.bucket.as_ref().map(|name| format!(" in bucket {name}")).unwrap_or_default();
+            let scope = head.bucket.as_ref().map_or_default(|name| format!(" in bucket {name}"));
             let lines = vec![describe(items.len(), has_more) + &scope];
             output.document(&Document { kind: "conflicts", lines, head, items })?;
         }

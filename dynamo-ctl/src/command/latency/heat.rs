@@ -111,7 +111,7 @@ fn shade(count: u64, most: u64) -> char {
     if count == 0 {
         return ' ';
     }
-    let bits = |number: u64| u64::from(u64::BITS - number.leading_zeros());
+    let bits = |number: u64| u64::from(number.bit_width());
     let index = (bits(count) * 4).checked_div(bits(most)).unwrap_or(0).saturating_sub(1);
     SHADES.get(usize::try_from(index).unwrap_or(0)).copied().unwrap_or(' ')
 }
@@ -138,6 +138,6 @@ mod tests {
         let mut history = history();
         history.nodes[0].1 = vec![sample(0, &[])];
         history.nodes.truncate(1);
-        assert!(heat(&history, |sample| &sample.gets, 10).lines("gets").is_empty());
+        assert_eq!(heat(&history, |sample| &sample.gets, 10).lines("gets"), [] as [String; 0]);
     }
 }

@@ -141,7 +141,7 @@ fn command(form: &ChangeForm) -> Option<String> {
         }
         Kind::Leave => format!("node leave {node}"),
         Kind::Replace => {
-            format!("node replace {node} --by {}", by.as_ref().map(ToString::to_string).unwrap_or_default())
+            format!("node replace {node} --by {}", by.as_ref().map_or_default(ToString::to_string))
         }
         Kind::Remove => format!("node remove {node}"),
         Kind::Weight => format!("node weight {node} {weight}"),

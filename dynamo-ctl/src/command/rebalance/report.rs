@@ -73,7 +73,7 @@ pub(super) fn of(
     rebalancing: &Rebalancing,
     moves_max: Option<u32>,
 ) -> (Document<Head, LoadRow>, Vec<String>) {
-    let plan = rebalancing.change.as_ref().map(|_| rebalancing.plan.plan.clone()).unwrap_or_default();
+    let plan = rebalancing.change.as_ref().map_or_default(|_| rebalancing.plan.plan.clone());
     let hot_keys = hot_key::find(rebalancing);
     let is_limited = moves_max.is_some_and(|most| plan.replicas_moved >= most);
     let unexplained =

@@ -141,7 +141,7 @@ fn a_healthy_cluster_is_one_line_a_node() {
     let healthy = || answers((1..=4).map(|number| Ok(status(number, 0))).collect());
     insta::assert_snapshot!(printed(healthy(), Format::Table));
     assert_eq!(printed(healthy(), Format::Name), "n1\nn2\nn3\nn4\n");
-    assert!(result(healthy()).head.findings.is_empty());
+    assert_eq!(result(healthy()).head.findings, [] as [String; 0]);
 }
 
 #[test]

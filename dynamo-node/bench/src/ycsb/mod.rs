@@ -96,8 +96,7 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
     let create = |path: &PathBuf| File::create(path).map_err(|error| format!("{}: {error}", path.display()));
     let chart = options.chart.as_ref().map(create).transpose()?;
     let directory = options.locations.scratch()?;
-    let emulated =
-        options.processors.map(|count| format!("; Dynamo's nodes see {count}")).unwrap_or_default();
+    let emulated = options.processors.map_or_default(|count| format!("; Dynamo's nodes see {count}"));
     print_line(&format!("{}{emulated}; {} keys of 1 KiB, {CLIENTS} clients", machine(), options.keys));
 
     let mut run = Run {

@@ -67,7 +67,7 @@ impl TraceLog {
 
     /// Takes the events so far, for an update's trace.
     pub(super) fn take_events(&mut self) -> Vec<TraceEvent> {
-        self.0.as_mut().map(|state| std::mem::take(&mut state.events)).unwrap_or_default()
+        self.0.as_mut().map_or_default(|state| std::mem::take(&mut state.events))
     }
 
     /// Records that a read or write was sent to a node.

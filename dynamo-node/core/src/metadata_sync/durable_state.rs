@@ -63,7 +63,7 @@ impl DurableState {
             (None, Origin::Initiator | Origin::Bootstrapped { .. }) => None,
         };
         let mut incarnations =
-            self.submitted.as_ref().map(|persisted| persisted.incarnations.clone()).unwrap_or_default();
+            self.submitted.as_ref().map_or_default(|persisted| persisted.incarnations.clone());
         incarnations.retain(|node, _| metadata.state.members.contains_key(node));
         let stored = Arc::clone(&metadata);
         let persisted = PersistentState {

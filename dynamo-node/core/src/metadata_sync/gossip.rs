@@ -303,7 +303,7 @@ fn send_digest(
     let waiting = members.waiting.iter(cx.now.monotonic);
     let digest = Digest {
         state: known.metadata.map(|(_, base)| base),
-        ancestors: state.map(|state| state.ancestors.clone()).unwrap_or_default(),
+        ancestors: state.map_or_default(|state| state.ancestors.clone()),
         actors,
         sender: node_info(cx, members),
         your_boot: members.liveness.boot_of(to).max(members.incarnations.boot_of(to)),

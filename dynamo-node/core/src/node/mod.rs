@@ -215,11 +215,7 @@ impl Node {
             waiting: WaitingNodes::default(),
             unknown_epochs: UnknownEpochs::default(),
             incarnations: Incarnations::new(
-                durable
-                    .persisted
-                    .as_ref()
-                    .map(|persisted| persisted.incarnations.clone())
-                    .unwrap_or_default(),
+                durable.persisted.as_ref().map_or_default(|persisted| persisted.incarnations.clone()),
             ),
             loads: BTreeMap::new(),
             programs: BTreeMap::new(),
@@ -291,7 +287,7 @@ impl Node {
     /// The address to dial for each member: the one that it advertises, or else the one in the metadata.
     pub fn addresses(&self) -> BTreeMap<NodeId, SocketAddr> {
         let metadata = self.metadata.as_ref();
-        metadata.map(|metadata| self.members.addresses.current(&metadata.state)).unwrap_or_default()
+        metadata.map_or_default(|metadata| self.members.addresses.current(&metadata.state))
     }
 
     /// The current cluster metadata. `None` while the node is waiting to join.

@@ -29,7 +29,7 @@ impl Incarnations {
 
     /// A peer's highest known boot number, or zero.
     pub(crate) fn boot_of(&self, node: NodeId) -> Boot {
-        self.of(node).map(|(boot, _)| boot).unwrap_or_default()
+        self.of(node).map_or_default(|(boot, _)| boot)
     }
 
     /// What a peer compares its own incarnation with. `seen` is the highest boot number in any of its messages.

@@ -152,7 +152,7 @@ impl LivenessTable {
 
     /// A peer's highest known boot number, or zero.
     pub(crate) fn boot_of(&self, node: NodeId) -> Boot {
-        self.peers.get(&node).map(|peer| peer.boot).unwrap_or_default()
+        self.peers.get(&node).map_or_default(|peer| peer.boot)
     }
 
     /// Records a message from a peer. Returns true if this marks it up.

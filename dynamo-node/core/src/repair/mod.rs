@@ -67,7 +67,7 @@ impl Repairs {
             scrub.tick(cx, view);
         }
         let manual = self.manual.as_mut();
-        manual.map(|manual| manual.advance(cx, view, is_free)).unwrap_or_default()
+        manual.map_or_default(|manual| manual.advance(cx, view, is_free))
     }
 
     /// When this module needs its next tick.
@@ -85,7 +85,7 @@ impl Repairs {
     /// Returns internal gets that repair corrupt rows: those from a scrub, and those that other modules
     /// found. The latter are rate-limited, since one row may be hit very often.
     pub(crate) fn refills(&mut self, now: Now, reported: Vec<Row>) -> Vec<Request> {
-        let mut damaged = self.scrub.as_mut().map(Scrub::take_corrupt).unwrap_or_default();
+        let mut damaged = self.scrub.as_mut().map_or_default(Scrub::take_corrupt);
         // Fast path: this runs after every input.
         if damaged.is_empty() && reported.is_empty() && self.reported.is_empty() {
             return Vec::new();

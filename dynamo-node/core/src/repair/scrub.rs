@@ -194,7 +194,7 @@ impl Scrub {
             return;
         }
         self.failures += 1;
-        let partition = self.remaining.last().map(PartitionId::to_string).unwrap_or_default();
+        let partition = self.remaining.last().map_or_default(PartitionId::to_string);
         self.task.stalled = Some(format!(
             "cannot read all of partition {partition}: {failure}; check this node's log for disk errors"
         ));

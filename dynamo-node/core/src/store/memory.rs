@@ -250,7 +250,7 @@ impl StoreView for MemoryStore {
     }
 
     fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Corrupt> {
-        let kept = self.hints.get(&owner).map(|rows| page(rows, after, limit)).unwrap_or_default();
+        let kept = self.hints.get(&owner).map_or_default(|rows| page(rows, after, limit));
         Ok(kept.into_iter().map(|(row, body)| (row.clone(), self.readable(owner, &row, &body))).collect())
     }
 

@@ -52,7 +52,7 @@ impl ActorDirectory {
 
     /// All known actors of a node.
     pub fn of(&self, node: NodeId) -> Vec<Actor> {
-        self.of_node.get(&node).map(|actors| actors.iter().copied().collect()).unwrap_or_default()
+        self.of_node.get(&node).map_or_default(|actors| actors.iter().copied().collect())
     }
 }
 

@@ -67,7 +67,7 @@ fn hints_are_listed_and_delivered_on_request() {
     fixture.run_for(2_500);
     assert_eq!(fixture.hints(hint_holder, 1), 0);
     assert!(fixture.object(1, &key).is_some());
-    assert!(hints(&mut fixture, hint_holder).kept.is_empty());
+    assert_eq!(hints(&mut fixture, hint_holder).kept, []);
 }
 
 /// The hint is one of the W acknowledged copies, and a second owner may have missed the write. So it goes to

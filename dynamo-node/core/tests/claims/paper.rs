@@ -15,7 +15,7 @@ use shared::quorum::Quorum;
 fn s4_1_get_returns_the_object_with_a_context_for_an_absent_key_too() {
     let mut fixture = Fixture::of(3);
     let nothing = fixture.get_with(1, "cart", &RequestOptions::default()).unwrap();
-    assert!(nothing.siblings.is_empty());
+    assert_eq!(nothing.siblings, []);
     let options = RequestOptions { context: Some(nothing.context), ..RequestOptions::default() };
     fixture.put_with(2, "cart", Some("milk"), &options).unwrap();
     assert_eq!(fixture.get(3, "cart"), ["milk"]);
@@ -521,7 +521,7 @@ fn an_expired_value_is_not_found() {
     fixture.put_with(1, "session", Some("token"), &options).unwrap();
     assert_eq!(fixture.get(2, "session"), ["token"]);
     fixture.run_for(1_500);
-    assert!(fixture.get(2, "session").is_empty());
+    assert_eq!(fixture.get(2, "session"), [] as [String; 0]);
 }
 
 /// The read fails as soon as the two stopped nodes are marked down, not at its deadline.

@@ -56,7 +56,7 @@ fn a_deleted_key_is_purged_completely() {
     assert_eq!(purged(&mut fixture, 4), 3);
     for node in 1..=4 {
         assert!(fixture.store(node).leaves().is_empty() && fixture.store(node).garbage.is_empty());
-        assert!(fixture.get(node, "cart").is_empty());
+        assert_eq!(fixture.get(node, "cart"), [] as [String; 0]);
     }
     fixture.put(3, "cart", "eggs");
     let record = fixture.object(fixture.owners("cart")[0], "cart").unwrap();
@@ -72,7 +72,7 @@ fn an_expired_value_is_purged() {
     fixture.run_for(4_000);
     assert_eq!(fixture.get(2, "session"), ["token"]);
     fixture.run_for(PURGE_MS);
-    assert!(holders(&fixture, 3, "session").is_empty());
+    assert_eq!(holders(&fixture, 3, "session"), [] as [u64; 0]);
 }
 
 /// Each login is a blind write with a TTL. Expired siblings of a live value must neither count towards the
@@ -132,7 +132,7 @@ fn a_down_member_blocks_purging_and_is_reported() {
     assert_eq!(blockers(&mut fixture, owners[1]), [], "it has no backlog");
     fixture.start(away);
     fixture.run_for(PURGE_MS);
-    assert!(holders(&fixture, 4, "cart").is_empty());
+    assert_eq!(holders(&fixture, 4, "cart"), [] as [u64; 0]);
     let shown = status(&mut fixture, owners[0]).reaping;
     assert_eq!((shown.waiting, shown.held_up.len()), (0, 0));
     assert_eq!(blockers(&mut fixture, owners[0]), []);
@@ -151,7 +151,7 @@ fn a_down_purge_leader_is_reported() {
     assert_eq!((shown.waiting, who), (1, vec![owners[0]]));
     fixture.start(owners[0]);
     fixture.run_for(PURGE_MS);
-    assert!(holders(&fixture, 3, "cart").is_empty());
+    assert_eq!(holders(&fixture, 3, "cart"), [] as [u64; 0]);
     assert_eq!(status(&mut fixture, owners[1]).reaping.waiting, 0);
 }
 
@@ -219,7 +219,7 @@ fn a_restored_store_is_quarantined_and_rebuilt() {
         assert_eq!(fixture.get(node, &beside), ["soap"], "through {node}");
         assert_eq!(fixture.get(node, &apart), ["soap"], "through {node}");
     }
-    assert!(holders(&fixture, 3, "cart").is_empty());
+    assert_eq!(holders(&fixture, 3, "cart"), [] as [u64; 0]);
     assert_eq!(fixture.lacks_data(3), Some(false), "it is whole again");
     assert_eq!(quarantine(&fixture, 3), ["cart"], "what it alone had can be looked at, and nothing else");
 }

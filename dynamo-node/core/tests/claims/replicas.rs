@@ -190,7 +190,7 @@ fn a_replication_factor_that_does_not_suit_the_cluster_is_refused() {
     let late = fixture.admin(1, Command::Commit(Commit { plan, insist: true, without_majority: None }));
     assert!(late.unwrap_err().to_string().contains("bucket carts"), "it is checked again at the commit");
     fixture.admin(1, Command::Clear { numbers }).unwrap();
-    assert!(fixture.plan(1).moves.is_empty());
+    assert_eq!(fixture.plan(1).moves, []);
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn sent(fixture: &Fixture, from: u64, to: u64) -> usize {
 
 fn assert_rebuilt(fixture: &Fixture) {
     assert_eq!(fixture.lacks_data(3), Some(false));
-    assert!(fixture.store(3).objects == fixture.store(2).objects);
+    assert_eq!(fixture.store(3).objects, fixture.store(2).objects);
     assert_eq!(fixture.store(3).leaves(), fixture.store(2).leaves());
 }
 

@@ -57,7 +57,7 @@ fn a_missing_key_is_traced() {
     let mut fixture = Fixture::of(3);
     let trace = fixture.trace_get(1, "cart", &RequestOptions::default());
     assert_eq!(lines(&trace).iter().filter(|line| line.ends_with("holds 0, the same, counts")).count(), 3);
-    assert!(found(&trace).is_empty());
+    assert_eq!(found(&trace), [] as [String; 0]);
 }
 
 #[test]

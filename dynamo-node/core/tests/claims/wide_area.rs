@@ -161,7 +161,7 @@ fn a_rebuild_takes_from_its_own_zone_what_is_there() {
     fixture.wipe(1);
     fixture.start(1);
     fixture.time_until(|fixture| has_caught_up(fixture, 1));
-    assert!(fixture.store(1).objects == held);
+    assert_eq!(fixture.store(1).objects, held);
     let streamed = streamed(&fixture, 1);
     assert!(streamed.iter().any(|(source, _)| *source == 3));
     for (source, row) in streamed {

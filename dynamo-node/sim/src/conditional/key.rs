@@ -194,7 +194,7 @@ impl KeyHistory {
             operation: Operation { began, ended: u64::MAX, condition, action, outcome, found },
             is_plain: form == Form::Plain,
             ttl_ms,
-            replaces: seen.map(|seen| seen.values.clone()).unwrap_or_default(),
+            replaces: seen.map_or_default(|seen| seen.values.clone()),
             values: None,
             seen: None,
         });

@@ -43,7 +43,7 @@ impl fmt::Display for Report {
         } else {
             write!(f, "\n{options:?}")?;
         }
-        let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
+        let mutant = options.mutant.map_or_default(|mutant| format!(" --mutant {}", mutant.name()));
         write!(f, "\nreplay: dynamo-sim --seed {}{}{mutant} --trace", options.seed, options.presets)
     }
 }

@@ -325,7 +325,7 @@ impl World {
         }
         let before_us = self.registry.begun.get(&ended.id).copied().unwrap_or(0);
         let change = state.history.iter().find(|change| change.operation == Some(ended.id));
-        for (partition, before) in change.map(|change| change.before.clone()).unwrap_or_default() {
+        for (partition, before) in change.map_or_default(|change| change.before.clone()) {
             let owners = state.ring.owners(partition);
             let former: Vec<NodeId> = before.iter().copied().filter(|node| !owners.contains(node)).collect();
             let (stayed, fresh): (Vec<NodeId>, Vec<NodeId>) =

@@ -186,6 +186,6 @@ fn cause(error: &ClientError) -> String {
 }
 
 fn not_initialised(error: &ClientError) -> DevError {
-    let cause = error.cause().map(|cause| format!(" ({cause})")).unwrap_or_default();
+    let cause = error.cause().map_or_default(|cause| format!(" ({cause})"));
     DevError::NotInitialised(format!("{error}{cause}"))
 }

@@ -153,7 +153,7 @@ impl DevError {
 }
 
 fn pid_suffix(pid: Option<Pid>) -> String {
-    pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default()
+    pid.map_or_default(|pid| format!(" (pid {pid})"))
 }
 
 impl DevError {

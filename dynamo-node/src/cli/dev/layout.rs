@@ -207,7 +207,7 @@ fn profile(args: &DevArgs) -> Result<Name, DevError> {
         (None, None) => return profile_name("dev"),
         (None, Some(directory)) => {
             let absolute = std::path::absolute(directory).map_err(DevError::file("find", directory))?;
-            absolute.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default()
+            absolute.file_name().map_or_default(|name| name.to_string_lossy().into_owned())
         }
     };
     profile_name(&format!("dev-{name}"))

@@ -199,7 +199,7 @@ impl Manifest {
             return Some(DevError::NoZones { directory: layout.directory.clone() });
         }
         let zones = self.zones.unwrap_or_default().to_string();
-        let base_port = self.ports.first().map(u16::to_string).unwrap_or_default();
+        let base_port = self.ports.first().map_or_default(u16::to_string);
         // `--base-port 0` accepts any ports, including the saved ones.
         let requested_base_port = args.base_port.filter(|port| *port != 0);
         let replicas_if =

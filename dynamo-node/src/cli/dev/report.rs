@@ -45,7 +45,7 @@ impl Ready<'_> {
             format!("  {ctl} status"),
             format!("  {}", self.tool("dynamo-top")),
         ];
-        let gateway = self.layout.node(1).read_config().map(|config| config.gateway).unwrap_or_default();
+        let gateway = self.layout.node(1).read_config().map_or_default(|config| config.gateway);
         if let Some(address) = gateway.http_listen {
             lines.push(format!("  curl http://{address}/v1/buckets/default/keys/cart:42"));
         }

@@ -281,7 +281,7 @@ impl Backend {
         loop {
             crate::context::pauses::checkpoint().await;
             let mut request = retries.request(left_ms());
-            request.sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
+            request.sent_once = token.map_or_default(|token| self.sent_once().take(token));
             retries.is_pipelined |= is_pipelined();
             let response = self.attempt(request, retries.intake()).await;
             let response = response.unwrap_or_else(|failure| Response::new(0, Err(failure)));

@@ -56,7 +56,7 @@ impl Backend {
             now_ms,
             default_ttl_ms: bucket.and_then(|bucket| state.buckets.get(&bucket.id)?.time_to_live_ms),
             value_bytes_max: bucket.map_or(state.value_bytes_max, |bucket| bucket.value_bytes_max),
-            collection_limits: bucket.map(|bucket| state.collection_limits_of(bucket.id)).unwrap_or_default(),
+            collection_limits: bucket.map_or_default(|bucket| state.collection_limits_of(bucket.id)),
             // The gateway creates its buckets as last-writer-wins.
             allows_collections: bucket.is_none_or(|bucket| state.allows_collections(bucket.id)),
         })

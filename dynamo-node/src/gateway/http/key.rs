@@ -138,7 +138,7 @@ fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> HttpResponse {
             Problem::new(StatusCode::NOT_FOUND, ErrorCode::NotFound, "key not found").into_response()
         }
         Found::One(sibling) => {
-            let value = sibling.value.clone().map(|value| value.0).unwrap_or_default();
+            let value = sibling.value.clone().map_or_default(|value| value.0);
             let mut response = response("application/octet-stream", value);
             response.headers_mut().extend(sibling.expires_ms.map(|at_ms| (EXPIRES, at_ms.into())));
             response

@@ -24,7 +24,6 @@ mod types;
 mod upload;
 mod watch;
 
-use std::convert::Infallible;
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
@@ -170,7 +169,7 @@ async fn respond(
     caller: Caller,
     request: Request<Incoming>,
     hung_up: impl Future<Output = ()>,
-) -> Result<HttpResponse, Infallible> {
+) -> Result<HttpResponse, !> {
     let response = if let Some(response) =
         crate::observe::http::health(backend.lifecycle(), request.method(), request.uri().path())
     {

@@ -113,7 +113,7 @@ impl Running {
     pub(super) fn end(self, outcome: &Outcome) {
         let stats = &self.database.backend.stats;
         if let Some(command) = self.index.and_then(|index| stats.by_command.get(index)) {
-            let elapsed = self.began.map(|began| began.elapsed()).unwrap_or_default();
+            let elapsed = self.began.map_or_default(|began| began.elapsed());
             command.record(elapsed, self.is_rejected, outcome.is_err());
         }
         if let (Some(kind), Some(code)) =

@@ -28,7 +28,7 @@ fn client_line(backend: &Backend, tally: &Tally, name_bytes_max: usize) -> Strin
     let from = tally.from;
     let resp = 2 + u8::from(*is_resp3);
     let command = command.map_or_else(|| "NULL".to_owned(), str::to_lowercase);
-    let local = backend.config.redis_listen.map(|address| address.to_string()).unwrap_or_default();
+    let local = backend.config.redis_listen.map_or_default(|address| address.to_string());
     format!(
         "id={id} addr={from} laddr={local} name={name} age={age} idle={idle} flags=N db={database} sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0 \
          argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={command} user={user} redir=-1 resp={resp}\n"

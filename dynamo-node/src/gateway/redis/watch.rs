@@ -47,7 +47,7 @@ async fn start(database: &Database, args: &[Bytes]) -> Outcome {
     let target = (database.number, key);
     match &mut *database.watch() {
         watch @ Watch::Nothing => {
-            *watch = Watch::Key(target, version, got.map(|got| got.clock).unwrap_or_default());
+            *watch = Watch::Key(target, version, got.map_or_default(|got| got.clock));
         }
         Watch::Key(watched, ..) if *watched != target => return Err(across_keys()),
         _ => {}

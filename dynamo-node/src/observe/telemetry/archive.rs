@@ -193,7 +193,7 @@ mod tests {
     fn sample_is_pending_until_gauges_or_next_second() {
         let mut telemetry = Telemetry::new();
         telemetry.archive.add(telemetry.recorder.roll(at_ms(1_000)).unwrap());
-        assert!(telemetry.samples(Resolution::Second).is_empty());
+        assert_eq!(telemetry.samples(Resolution::Second), []);
         telemetry.archive.add(telemetry.recorder.roll(at_ms(2_000)).unwrap());
         assert_eq!(numbers(&telemetry.samples(Resolution::Second)), [1]);
         telemetry.archive.complete(at_ms(2_000).monotonic, Some(observed(Vec::new())));
@@ -207,7 +207,7 @@ mod tests {
     fn rollup_sums_ten_seconds() {
         let mut telemetry = Telemetry::new();
         telemetry.run(0..9);
-        assert!(telemetry.samples(Resolution::Ten).is_empty());
+        assert_eq!(telemetry.samples(Resolution::Ten), []);
         telemetry.run(9..25);
         let tens = telemetry.samples(Resolution::Ten);
         assert_eq!(numbers(&tens), [1, 2]);

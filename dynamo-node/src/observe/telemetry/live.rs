@@ -301,7 +301,7 @@ mod tests {
         let sample = filled(live);
         let ranks: Vec<u64> = sample.puts.ranks.iter().map(Histogram::count).collect();
         assert_eq!(ranks, [2, 1, 1]);
-        assert!(sample.gets.ranks.is_empty());
+        assert_eq!(sample.gets.ranks, []);
         let of_peer = |peer: &PeerSample| (peer.node.0, peer.puts.latencies.count(), peer.puts.decided);
         let peers: Vec<_> = sample.peers.iter().map(of_peer).collect();
         assert_eq!(peers, [(1, 1, 0), (2, 2, 1), (3, 1, 0)]);

@@ -38,7 +38,7 @@ pub(crate) fn is_corrupt(keyspaces: &Path) -> EngineResult<bool> {
 
 /// The input of the first compaction, and the blocks that startup scans.
 fn read_at_open(tree: &AnyTree, space: Space) -> Suspect {
-    let mut tables = due(tree, space, LEVEL0_TABLES).map(|due| due.tables).unwrap_or_default();
+    let mut tables = due(tree, space, LEVEL0_TABLES).map_or_default(|due| due.tables);
     match space {
         Space::Objects => Suspect::Tables(tables),
         Space::Hints => Suspect::Keys(Vec::new(), None),

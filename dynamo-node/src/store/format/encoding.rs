@@ -90,7 +90,7 @@ pub(crate) fn decode_garbage(bytes: &[u8]) -> Result<Garbage, Corrupt> {
 
 /// Encodes an entry of the key index. `None`: the record is corrupt.
 pub(crate) fn encode_summary(summary: Option<Summary>) -> ByteView {
-    summary.map(|summary| with_plain(&summary, ByteView::new)).unwrap_or_default()
+    summary.map_or_default(|summary| with_plain(&summary, ByteView::new))
 }
 
 /// `None`: only the record can tell.

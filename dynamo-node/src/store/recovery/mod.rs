@@ -64,7 +64,7 @@ impl Recovered {
         let file_boot = directory.boot()?;
         directory.make_database()?;
         let watermark = directory.last_watermark()?;
-        let known = file_boot.map(|_| watermark.map(|watermark| watermark.synced).unwrap_or_default());
+        let known = file_boot.map(|_| watermark.map_or_default(|watermark| watermark.synced));
         let last = prepare(directory, known, &mut losses)?;
         let engine = open(directory, config, &mut losses)?;
         // Replayed tombstones need a flush before their space can be reclaimed.

@@ -193,7 +193,7 @@ impl Script {
         let blind = seen.is_none();
         Write {
             request: RequestId(self.draw().into()),
-            past: seen.map(|record| record.past()).unwrap_or_default(),
+            past: seen.map_or_default(|record| record.past()),
             never_retried: Vec::new(),
             stamp: None,
             content: if self.one_in(4) { Content::Tombstone } else { Content::Value(value.into()) },

@@ -190,7 +190,7 @@ impl Ring {
                 .filter(|&worst| mark_of(&marks, worst).is_some())
                 .or_else(|| hottest_key(range)?.partition.map(PartitionId))
                 .or(worst);
-            shown.map(|shown| scene.names(scene.owners(shown))).unwrap_or_default()
+            shown.map_or_default(|shown| scene.names(scene.owners(shown)))
         };
         let hot = hot_ranges(&loads, &scene.app.settings.thresholds, owners);
         let rates: Vec<f64> = loads.iter().map(Load::ops_per_s).collect();

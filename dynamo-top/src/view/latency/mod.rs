@@ -86,8 +86,7 @@ fn draw_legend(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Rect {
     let first = axis.columns.saturating_sub(visible).max(axis.unknown);
     let kinds: BTreeSet<_> =
         axis.markers.iter().filter(|marker| marker.column >= first).map(|marker| marker.kind).collect();
-    let over =
-        latency.over_objective.map(|share| format!(" ({:.1}% over)", share * 100.0)).unwrap_or_default();
+    let over = latency.over_objective.map_or_default(|share| format!(" ({:.1}% over)", share * 100.0));
     let alert = format!("alert threshold {}{over}", text::latency(Some(latency.objective_us)));
     let mut entries: Vec<_> =
         kinds.into_iter().filter_map(|kind| Some((kind.marker()?, marker_role(kind)))).collect();

@@ -120,7 +120,7 @@ fn key(key: &HotKey) -> Vec<Cell> {
         number(key.puts_per_s),
         number(key.bytes_per_s),
         Cell::text(key.range.to_string()),
-        Cell::text(key.partition.map(|partition| partition.to_string()).unwrap_or_default()),
+        Cell::text(key.partition.map_or_default(|partition| partition.to_string())),
         Cell::text(key.owners.join(" ")).role(Role::Dim),
     ]
 }

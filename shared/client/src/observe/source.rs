@@ -235,7 +235,7 @@ impl Source {
         };
         report.repair = self.current(self.repair.as_ref()).cloned();
         report.service = self.current(self.service.as_ref()).copied();
-        report.transfers = state.map(|state| state.transfers.clone()).unwrap_or_default();
+        report.transfers = state.map_or_default(|state| state.transfers.clone());
         let mut sum = Sample::default();
         self.seconds.iter().for_each(|sample| sum.absorb(sample));
         let disk = match &report.vitals {

@@ -187,8 +187,8 @@ mod tests {
         let healthy = [2; 3];
         let one_slow = [2, 400, 2];
         assert_eq!(outliers(&[healthy, one_slow, one_slow]), [2]);
-        assert!(outliers(&[one_slow, healthy, one_slow]).is_empty());
-        assert!(outliers(&[healthy, [400; 3], [300, 500, 400], [400; 3], healthy]).is_empty());
-        assert!(outliers(&[[2, 90, 2]; 5]).is_empty());
+        assert_eq!(outliers(&[one_slow, healthy, one_slow]), [] as [u16; 0]);
+        assert_eq!(outliers(&[healthy, [400; 3], [300, 500, 400], [400; 3], healthy]), [] as [u16; 0]);
+        assert_eq!(outliers(&[[2, 90, 2]; 5]), [] as [u16; 0]);
     }
 }

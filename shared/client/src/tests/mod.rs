@@ -382,7 +382,7 @@ async fn invalid_request_is_rejected_locally() {
     let long = Value::from(vec![0; 1025]);
     let error = client.put(&default_bucket(), &key("a"), long, &PutOptions::default()).await.unwrap_err();
     assert_eq!(error.code(), "value-too-long");
-    assert!(fixture.received().is_empty());
+    assert_eq!(fixture.received(), []);
 }
 
 #[tokio::test]

@@ -90,9 +90,9 @@ fn violations_are_detected() {
     assert_eq!(superseded_in("use shared::wire::admin::{\n    Admin, Done,\n};"), ["Admin"]);
     assert_eq!(superseded_in("let a = findings::Code::Down;"), ["Code"]);
     assert_eq!(superseded_in("send(Command::Configure { a })"), ["Command::Configure"]);
-    assert!(
-        superseded_in("pub use crate::compat::admin::Admin;\nf(Role::Admin, Command::ConfigureBucket)")
-            .is_empty()
+    assert_eq!(
+        superseded_in("pub use crate::compat::admin::Admin;\nf(Role::Admin, Command::ConfigureBucket)"),
+        [] as [&str; 0]
     );
     assert!(compares_protocol_number("if view.protocol.number() >= 3 {"));
     assert!(!compares_protocol_number("None => Protocol::FIRST,"));

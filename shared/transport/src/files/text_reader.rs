@@ -45,7 +45,7 @@ impl<R: Read> TextReader<R> {
             if is_eof && self.undecoded.is_empty() {
                 return Ok(());
             }
-            let units = self.undecoded.chunks_exact(2).map(|pair| text::unit(pair, self.encoding));
+            let units = self.undecoded.as_chunks::<2>().0.iter().map(|pair| text::unit(pair, self.encoding));
             let mut text = String::new();
             let mut consumed = 0;
             for character in char::decode_utf16(units) {
@@ -108,7 +108,7 @@ mod tests {
             let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
             for saved in [text.as_bytes(), marked.as_bytes(), &little, &big] {
-                assert!(read(saved).unwrap() == text);
+                assert_eq!(read(saved).unwrap(), text);
             }
         }
     }

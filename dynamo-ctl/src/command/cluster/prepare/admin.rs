@@ -32,7 +32,7 @@ pub(super) fn save_profile(app: &mut App, name: &Name, profile: Profile) -> Resu
     }
     save(&profiles)?;
     if profiles.current() != before.as_ref() {
-        let instead = before.map(|before| format!(", instead of {before}")).unwrap_or_default();
+        let instead = before.map_or_default(|before| format!(", instead of {before}"));
         app.output.note(&format!("the current profile is now {name}{instead}"));
     } else if let Some(before) = before.filter(|before| is_new && before != name) {
         app.output.note(&format!(

@@ -86,8 +86,7 @@ async fn show_first(output: &mut Output, resolver: &Resolver, targets: &[Target]
     drop(reads);
     for (target, got) in conflicts {
         let proposal = resolver.propose(target, got).await;
-        let kinds =
-            proposal.choice.as_ref().map(|choice| warning::kinds(&choice.warnings)).unwrap_or_default();
+        let kinds = proposal.choice.as_ref().map_or_default(|choice| warning::kinds(&choice.warnings));
         let heading = format!("{}  {}", title(target), warning::names(&kinds)).trim_end().to_owned();
         output.eprint(&[vec![heading], describe(&proposal)].concat());
         shown.insert(target.clone(), proposal);

@@ -128,7 +128,7 @@ impl Place {
     }
 
     fn within(&self) -> String {
-        self.name().map(|name| format!(" in {name}")).unwrap_or_default()
+        self.name().map_or_default(|name| format!(" in {name}"))
     }
 }
 
@@ -188,7 +188,7 @@ fn compare_arrays(found: &mut Vec<String>, place: &Place, arrays: &[(usize, &[Js
             if versions.len() < arrays.len() {
                 found.push(only(&versions, &format!("{}{}", shown(item), place.within())));
             }
-            let id = item.field(field).map(shown).unwrap_or_default();
+            let id = item.field(field).map_or_default(shown);
             compare(found, &place.item(&format!("{} {id}", preview(field.as_bytes(), 30))), &versions);
         }
     }

@@ -243,7 +243,7 @@ impl ConflictShow {
     /// Renders each value under its sibling's number and dot.
     fn blocks(&self, forms: &[SiblingForm], values: &[Rendered<'_>]) -> Vec<Vec<String>> {
         let block = |(form, value): (&SiblingForm, &Rendered<'_>)| {
-            let site = form.zone.as_ref().map(|zone| format!(" in zone {zone}")).unwrap_or_default();
+            let site = form.zone.as_ref().map_or_default(|zone| format!(" in zone {zone}"));
             let mut block = vec![format!("#{} {}{site}", form.sibling, form.dot.notation())];
             block.extend(value.show(values, self.lines.max(1)));
             block

@@ -68,7 +68,7 @@ pub(super) fn detect(source: impl Read + Send + 'static, wanted: &FormatArgs) ->
     } else {
         (start, Box::new(BufReader::with_capacity(BUFFER_BYTES, whole)))
     };
-    let packed = packing.map(|packing| format!("{packing}-compressed ")).unwrap_or_default();
+    let packed = packing.map_or_default(|packing| format!("{packing}-compressed "));
     let seen = |records, noun, format_description: String| {
         Ok(DetectedInput { records, noun, format_description: Some(packed.clone() + &format_description) })
     };

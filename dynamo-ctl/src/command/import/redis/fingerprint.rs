@@ -37,7 +37,7 @@ impl Fingerprint {
         }
         hasher.update(key).update(value.as_bytes()).finalize_xof().fill(&mut hash);
         let seconds = self.seconds_until(expires_ms);
-        let dropped = (u64::BITS - seconds.leading_zeros()).saturating_sub(BAND_BITS);
+        let dropped = seconds.bit_width().saturating_sub(BAND_BITS);
         let band = self.bands.entry(seconds >> dropped << dropped).or_default();
         *band = band.wrapping_add(u64::from_le_bytes(hash));
         self.oldest_ms = Some(self.oldest_ms.unwrap_or(u64::MAX).min(written_ms));

@@ -128,5 +128,5 @@ fn figures(samples: &[Sample]) -> [String; 4] {
 }
 
 fn name(case: &impl ValueEnum) -> String {
-    case.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    case.to_possible_value().map_or_default(|value| value.get_name().to_owned())
 }

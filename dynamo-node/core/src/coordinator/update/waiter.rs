@@ -88,8 +88,7 @@ impl Waiter {
         let state = view.state();
         update::check_enabled(state)?;
         let quorums = convergent(view, &request.verb);
-        let mut settings =
-            Settings::of(state, row.bucket(), quorums.map(Overrides::from).unwrap_or_default())?;
+        let mut settings = Settings::of(state, row.bucket(), quorums.map_or_default(Overrides::from))?;
         let identity =
             RequestIdentity { id: request.id, sent_ms: request.sent_ms, stamping: request.options.stamping };
         let events = matches!(request.verb, Verb::Trace(_) | Verb::TraceUpdate(_)).then(Vec::new);

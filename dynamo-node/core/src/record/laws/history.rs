@@ -247,7 +247,7 @@ fn check_truncation(before: &Record, past: &CausalContext, after: &Record, dot: 
     let has_tombstone = after.siblings.values().any(|sibling| sibling.content == Content::Tombstone);
     assert!(!has_tombstone || gone.is_empty(), "never in a record with a tombstone: {gone:?}");
     let written = after.siblings.get(&dot);
-    let cut: BTreeSet<Dot> = written.map(|written| written.cut.iter().copied().collect()).unwrap_or_default();
+    let cut: BTreeSet<Dot> = written.map_or_default(|written| written.cut.iter().copied().collect());
     if let Some(written) = written {
         assert_eq!(losses.truncated_entries, cut.len() as u64, "what is cut off is counted");
         assert_eq!(written.circumstances.truncated, !cut.is_empty(), "and told");

@@ -103,7 +103,7 @@ impl Draft {
         operation: &Operation,
         old: Option<Value>,
     ) -> Result<Output, OperationError> {
-        let bytes = old.as_ref().map(Value::as_bytes).unwrap_or_default();
+        let bytes = old.as_ref().map_or_default(Value::as_bytes);
         let digits = if old.is_some() { bytes } else { b"0" };
         Ok(match operation {
             Operation::Get => old.map_or(Output::Absent, Output::Value),

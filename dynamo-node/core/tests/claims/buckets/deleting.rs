@@ -93,7 +93,7 @@ fn a_recreated_bucket_is_empty() {
     delete(&mut fixture, 1, carts).unwrap();
     let again = use_bucket(&mut fixture, "carts", BucketConfigPatch::default());
     assert_ne!(again, carts);
-    assert!(fixture.get(1, "key-1").is_empty());
+    assert_eq!(fixture.get(1, "key-1"), [] as [String; 0]);
     let options = RequestOptions { context: Some(context), ..RequestOptions::default() };
     let foreign = fixture.put_with(1, "key-1", Some("x"), &options);
     assert_eq!(

@@ -74,7 +74,7 @@ fn the_bucket_ttl_applies_unless_overridden() {
     }
     fixture.run_for(60_000);
     for node in 1..=3 {
-        assert!(fixture.get(node, "longer").is_empty());
+        assert_eq!(fixture.get(node, "longer"), [] as [String; 0]);
         assert_eq!(fixture.get(node, "for-ever"), ["x"]);
         assert_eq!(fixture.get(node, "since"), ["x"]);
     }

@@ -215,9 +215,9 @@ fn an_expired_lease_stays_expired_when_clocks_go_back() {
     fixture.skews_ms.insert(first, 900);
     assert!(!create(&mut fixture, first, "stolen").is_applied, "one fast clock ends no lease");
     fixture.run_for(600);
-    assert!(fixture.get(2, KEY).is_empty());
+    assert_eq!(fixture.get(2, KEY), [] as [String; 0]);
     fixture.skews_ms = (1..=4).map(|node| (node, -600)).collect();
-    assert!(fixture.get(3, KEY).is_empty());
+    assert_eq!(fixture.get(3, KEY), [] as [String; 0]);
 }
 
 #[test]

@@ -175,7 +175,7 @@ fn an_earlier_stall_of_the_healthy_nodes_does_not_hide_a_fault() {
 fn recurring_stalls_of_the_healthy_nodes_do_not_hide_a_slow_link() {
     let (mut fixture, key) = cluster(2);
     for delay_ms in [0, 200] {
-        assert!(outliers(&mut fixture, 1).is_empty());
+        assert_eq!(outliers(&mut fixture, 1), [] as [u64; 0]);
         fixture.set_delay(delay_ms);
         for _ in 0..10 {
             fixture.now_ms += 200;

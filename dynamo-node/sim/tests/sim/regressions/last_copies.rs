@@ -34,7 +34,7 @@ fn dismiss_a_joiner_with_copies(t: &mut Cluster) -> Vec<String> {
     t.advance(8_000);
     let mut keys: Vec<String> = (0..20).map(|key| format!("key-{key}")).collect();
     keys.retain(|key| t.node(1).write(key, Some("milk"), RequestOptions::default()).is_ok());
-    assert!(!keys.is_empty());
+    assert_ne!(keys, [] as [String; 0]);
     t.node(5).stop();
     t.hold(|from, _, body| from == 1 && is_replication(body));
     (2..=4).for_each(|node| t.node(node).start());

@@ -150,7 +150,7 @@ fn a_cancellation_waits_for_a_joiner_that_may_have_the_last_copy() {
     t.advance(8_000);
     let mut keys: Vec<String> = (0..40).map(|key| format!("key-{key}")).collect();
     keys.retain(|key| t.node(1).write(key, Some("milk"), RequestOptions::default()).is_ok());
-    assert!(!keys.is_empty());
+    assert_ne!(keys, [] as [String; 0]);
     [1, 6].into_iter().for_each(|node| t.node(node).stop());
     (2..=5).for_each(|node| t.node(node).start());
     release_all(t);
@@ -410,7 +410,7 @@ fn a_wiped_source_streams_the_partitions_that_it_has_rebuilt() {
     t.node(2).wipe();
     t.node(2).start();
     t.advance(10_000);
-    assert!(!t.node(2).status().lacking.is_empty());
+    assert_ne!(t.node(2).status().lacking, []);
     let [dead, wiped] = [0, 1].map(|machine| t.world.machine(machine).me.node);
     let before = t.world.current_state().ring.clone();
     t.change_insisting(3, vec![Change::Join { node: name(6), weight: 4, zone: None }]).unwrap();
@@ -419,7 +419,7 @@ fn a_wiped_source_streams_the_partitions_that_it_has_rebuilt() {
     independent.retain(|&partition| {
         before.owners(partition).contains(&wiped) && !before.owners(partition).contains(&dead)
     });
-    assert!(!independent.is_empty());
+    assert_ne!(independent, []);
     assert!(t.until(|t| independent.iter().all(|partition| !moves(t).contains_key(partition))));
 }
 

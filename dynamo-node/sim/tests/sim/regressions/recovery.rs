@@ -360,7 +360,7 @@ fn an_old_copy_is_handed_over_while_its_holder_rebuilds() {
         assert_eq!(t.node(1).holds(moved).len(), 1);
         release_all(t);
         t.advance(30_000);
-        assert!(!t.node(1).status().lacking.is_empty());
+        assert_ne!(t.node(1).status().lacking, []);
         t.node(1).holds(moved).is_empty()
     };
     let setup = Setup { partitions: 32, ..Setup::of(6) };

@@ -76,7 +76,7 @@ fn each_site_grants_a_lock_until_local_conditions_are_turned_off() {
     assert_eq!(lock(t, 5, KEY), Ok(true));
     t.admin(1, off).unwrap();
     t.advance(1_000);
-    assert!(t.node(1).elements(KEY).is_empty());
+    assert_eq!(t.node(1).elements(KEY), [] as [String; 0]);
     assert_eq!(lock(t, 1, KEY), Ok(false));
 }
 
@@ -178,11 +178,11 @@ fn neither_a_cut_nor_stuck_hints_keep_a_site_unready() {
     let t = &mut behind(&[4, 5, 6]);
     t.split(&[1, 2, 3]);
     t.advance(7_000);
-    assert!(unready(t).is_empty());
+    assert_eq!(unready(t), [] as [usize; 0]);
 
     let t = &mut behind(&[4, 5, 6]);
     t.advance(60_000);
-    assert!(unready(t).is_empty());
+    assert_eq!(unready(t), [] as [usize; 0]);
 }
 
 #[test]

@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn handles_zero_rows_and_non_finite_bounds() {
-        assert!(Rows::over(None, 0).spread(&[bucket(1.0, 2.0, 3.0)]).is_empty());
+        assert_eq!(Rows::over(None, 0).spread(&[bucket(1.0, 2.0, 3.0)]), [] as [f64; 0]);
         let rows = Rows::over(Some((f64::NAN, f64::INFINITY)), 3);
         assert!(rows.spread(&[bucket(f64::NAN, f64::INFINITY, 1.0)]).iter().sum::<f64>() > 0.99);
     }

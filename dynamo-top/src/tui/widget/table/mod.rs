@@ -151,7 +151,7 @@ impl Widget for &Table<'_> {
             };
             let lines = placed().map(|(placement, column)| {
                 let cell = cells.get(placement.column);
-                let mut line = cell.map(|cell| self.content(cell, placement, column)).unwrap_or_default();
+                let mut line = cell.map_or_default(|cell| self.content(cell, placement, column));
                 if is_selected {
                     // Reversed, each colour would become a background of its own, and a chart its negative.
                     let is_text = cell.is_some_and(|cell| matches!(cell.content, Content::Text(_)));

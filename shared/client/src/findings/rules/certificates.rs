@@ -52,7 +52,7 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         }
     }
     online.sort_by_key(|(until_ms, ..)| *until_ms);
-    let first = online.first().map(|(_, when, _)| when.clone()).unwrap_or_default();
+    let first = online.first().map_or_default(|(_, when, _)| when.clone());
     findings.extend(merged(online.into_iter().map(|(.., finding)| finding).collect(), &first));
 }
 

@@ -137,8 +137,8 @@ fn a_plan_warns_if_one_zone_holds_a_quorum_or_the_metadata_majority() {
         warnings.retain(|warning| warning.starts_with("losing zone"));
         warnings
     };
-    assert!(warnings(&["a", "b", "c", "a", "b", "c"], None).is_empty());
-    assert!(warnings(&["a", "b", "c", "a", "b", "c", "a", "b", "c"], Some(5)).is_empty());
+    assert_eq!(warnings(&["a", "b", "c", "a", "b", "c"], None), [] as [String; 0]);
+    assert_eq!(warnings(&["a", "b", "c", "a", "b", "c", "a", "b", "c"], Some(5)), [] as [String; 0]);
     assert!(warnings(&["a", "a", "a"], None).is_empty(), "one zone leaves no choice");
     let two_sites = warnings(&["a", "b", "a", "b"], None);
     assert!(two_sites[0].contains("a or b would leave up to 8 of 16 partitions"), "{two_sites:?}");

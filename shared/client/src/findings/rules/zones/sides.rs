@@ -33,7 +33,7 @@ pub(super) struct Split<'a> {
 
 /// The nodes of the isolated sides that respond.
 pub(in crate::findings) fn isolated(snapshot: &ClusterSnapshot) -> BTreeSet<NodeId> {
-    let sides = Split::of(snapshot).map(|split| split.isolated).unwrap_or_default();
+    let sides = Split::of(snapshot).map_or_default(|split| split.isolated);
     sides
         .iter()
         .flat_map(|side| &side.nodes)

@@ -268,7 +268,7 @@ fn distance_is_not_slowness() {
 fn local_quorums_count_replicas_in_each_site() {
     let mut sites = Sites::with_local_quorums();
     let has = |sites: &Sites, text| sites.findings().iter().any(|finding| finding.what.contains(text));
-    assert!(sites.findings().is_empty());
+    assert_eq!(sites.findings(), []);
     kill_node(&mut sites.snapshot, 1);
     assert!(has(&sites, "2 of 3 replicas up in zone a"));
     kill_node(&mut sites.snapshot, 2);
