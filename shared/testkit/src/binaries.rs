@@ -6,10 +6,9 @@
 use std::env;
 use std::path::PathBuf;
 
-/// The path of a program: in `target/debug` for the test `target/debug/deps/dev-0123456789abcdef`.
+/// The path of a program, in the nearest directory above the test that has it. Cargo does not promise how deep a test is.
 pub(crate) fn path(name: &str) -> PathBuf {
     let test = env::current_exe().expect("a running test has a path");
-    let program = test.ancestors().nth(2).expect("Cargo puts tests two directories deep").join(name);
-    assert!(program.is_file(), "{} is missing; run `cargo build --workspace` first", program.display());
-    program
+    let program = test.ancestors().map(|directory| directory.join(name)).find(|path| path.is_file());
+    program.unwrap_or_else(|| panic!("{name} is missing; run `cargo build --workspace` first"))
 }
