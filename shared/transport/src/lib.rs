@@ -38,6 +38,7 @@ pub use link::lane::{QueueDelay, Urgency};
 pub use pki::renewal::NewKey;
 pub use pki::revocation::serial_in_certificate;
 pub use pki::server_certificate::ServerCertificate;
+#[doc(hidden)]
 pub use pki::tls::crypto_provider;
 pub use pool::Pool;
 pub use settings::{Clock, QUICK_PAYLOAD_BYTES_MAX, Settings};
