@@ -41,6 +41,7 @@ impl Unusable {
 }
 
 /// Every algorithm of ring, the cryptography library that all programs use.
+#[doc(hidden)]
 #[expect(deprecated, reason = "only because ring has no post-quantum algorithms, as the manual states")]
 pub fn crypto_provider() -> CryptoProvider {
     ring::default_provider()
