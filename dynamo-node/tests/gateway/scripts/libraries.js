@@ -3,7 +3,8 @@ const assert = require("node:assert/strict");
 const { once } = require("node:events");
 const http = require("node:http");
 const { createKeyv } = require("@keyv/redis");
-const { RedisStore } = require("connect-redis");
+// It exports only an ES module, and `import` ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const session = require("express-session");
 const IoRedis = require("ioredis");
 const { RateLimiterRedis } = require("rate-limiter-flexible");
