@@ -7,7 +7,8 @@ import redis
 from common import port, same, shell
 from source import ctl, imported, start_redis
 
-shell("""openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out ca.pem -subj /CN=ca
+shell("""openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out ca.pem -subj /CN=ca \
+        -addext keyUsage=keyCertSign
     openssl req -x509 -CA ca.pem -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout redis.key -out redis.pem \
         -subj /CN=redis -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1""")
 ca, cert, key = map(os.path.abspath, ("ca.pem", "redis.pem", "redis.key"))
