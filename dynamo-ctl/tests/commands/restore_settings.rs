@@ -104,7 +104,7 @@ fn data_that_its_settings_would_now_refuse_is_restored() {
         ],
     );
     ctl(&old, 0, "restore b -b shop --deleted");
-    assert!(contents(&old) == saved);
+    assert_eq!(contents(&old), saved);
     assert_eq!(ctl(&old, 0, "restore b --dry-run").stderr, "");
 }
 
@@ -142,7 +142,7 @@ fn a_restore_that_would_weaken_conflict_handling_writes_nothing() {
     }
     let refusal = ctl(&new, 9, "restore b").stderr;
     assert!(refusal.contains("locks is last-writer-wins, but in the backup it is linearizable"), "{refusal}");
-    assert!(contents(&new).is_empty());
+    assert_eq!(contents(&new), [] as [String; 0]);
     ctl(&new, 4, "bucket show other");
 
     assert!(ctl(&new, 0, "restore b -b default --force").stderr.contains("--conflicts siblings"));

@@ -62,7 +62,7 @@ fn changes_fail_without_a_majority_and_work_after_recovery() {
     assert!(staging.code == NO_QUORUM && staging.stderr.contains("no majority"), "{staging:?}");
     let committing = fixture.ctl(&["plan", "commit", "--yes", "--insist"]);
     assert!(committing.code == NO_QUORUM && committing.stderr.contains("no majority"), "{committing:?}");
-    assert!(fixture.view().unwrap().operations.is_empty());
+    assert_eq!(fixture.view().unwrap().operations, []);
     fixture.read_back_at(3, &dataset, 1, false);
 
     for n in [1, 2] {

@@ -81,7 +81,7 @@ fn commit_that_leaves_fewer_than_n_members_is_rejected() {
     let view = fixture.view().unwrap();
     assert!(view.staged.len() == 1 && view.operations.is_empty(), "{view:#?}");
     fixture.ctl_ok(&["plan", "clear"]);
-    assert!(fixture.view().unwrap().staged.is_empty());
+    assert_eq!(fixture.view().unwrap().staged, []);
     fixture.read_back(&dataset);
 }
 
@@ -108,7 +108,7 @@ fn stale_or_foreign_plan_is_rejected() {
     fixture.apply_change(&["join", "node-4"]);
     let stale = fixture.ctl(&["plan", "apply", "plan.json"]);
     assert!(stale.code == CONFLICT && stale.stderr.contains("stale"), "the ring is another: {stale:?}");
-    assert!(fixture.view().unwrap().staged.is_empty());
+    assert_eq!(fixture.view().unwrap().staged, []);
 }
 
 impl Fixture {

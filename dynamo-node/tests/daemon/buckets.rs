@@ -149,6 +149,6 @@ async fn listing_is_complete_with_interleaved_buckets() {
     for limit in [1, 2, 4096] {
         assert_eq!(listed(&client, default, limit).await, wanted, "{limit} at a time");
         assert_eq!(listed(&client, carts, limit).await, wanted, "{limit} at a time");
-        assert!(listed(&client, empty, limit).await.is_empty());
+        assert_eq!(listed(&client, empty, limit).await, [] as [String; 0]);
     }
 }

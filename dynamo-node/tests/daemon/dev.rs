@@ -265,7 +265,7 @@ fn startup_failure_shows_the_nodes_error() {
     let failed = lab.run("dynamo-node", &["dev"]).expect_code(1);
     assert!(failed.stderr.contains("node-2 exited with status 2"), "{}", failed.stderr);
     assert!(failed.stderr.contains("unknown key `lissten`"), "{}", failed.stderr);
-    assert!(failed.stdout.is_empty());
+    assert_eq!(failed.stdout, b"");
 }
 
 #[test]

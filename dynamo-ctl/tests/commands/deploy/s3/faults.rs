@@ -134,7 +134,7 @@ fn prune_downloads_only_what_shows_that_an_intact_backup_stays() {
     flip();
     let before = s3.state().objects.clone();
     ctl(&lab, &s3, 1, prune);
-    assert!(s3.state().objects == before);
+    assert_eq!(s3.state().objects, before);
     flip();
     s3.spoil(|_| None);
     let shown = ctl(&lab, &s3, 0, prune).stderr;
