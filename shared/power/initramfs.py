@@ -23,8 +23,9 @@ def pack(archive: Path, kernel: Path, file_system: str, programs: Mapping[str, P
     for name, program in {**programs, "bin/busybox": Path(busybox)}.items():
         contents[name] = program.read_bytes()
         libraries = subprocess.run(["ldd", program], capture_output=True, text=True, check=False).stdout
-        for library in re.findall(r"/(\S+) \(", libraries):
-            contents[library] = Path("/", library).read_bytes()
+        # The machine lacks the host's search path, so libraries go to /lib. Only the loader keeps its path.
+        for library, path in re.findall(r"(?:(\S+) => )?/(\S+) \(", libraries):
+            contents[f"lib/{library}" if library else path] = Path("/", path).read_bytes()
     available = {path.name.split(".")[0]: path for path in kernel.glob("**/modules/**/*.ko*")}
     modules = (module for name in (*MODULES, file_system) for module in with_dependencies(name, available))
     for number, module in enumerate(modules):

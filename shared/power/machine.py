@@ -27,7 +27,7 @@ for module in /modules/*; do insmod $module; done
 ip link set lo up
 ip address add {GUEST}/24 dev eth0
 ip link set eth0 up
-export HOME=/tmp NO_COLOR=1 DYNAMO_CONFIG=/seed/config.toml
+export HOME=/tmp LD_LIBRARY_PATH=/lib NO_COLOR=1 DYNAMO_CONFIG=/seed/config.toml
 ulimit -n 65536
 exec nc -ll -p {SHELL_PORT} -e /bin/sh
 """
