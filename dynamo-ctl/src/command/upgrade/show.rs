@@ -15,7 +15,7 @@ impl Subcommand for UpgradeShow {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl upgrade show",
-        "dynamo-ctl upgrade show --jq '.items[] | select(.release != \"0.7.0\").name'",
+        "dynamo-ctl upgrade show --jq '.items[] | select(.release != \"0.8.0\").name'",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
