@@ -2,7 +2,7 @@
 
 use dynamo_client::{ClientError, ProfileError};
 use dynamo_transport::CredentialsError;
-use shared::error::{ErrorCode, Failure};
+use dynamo_types::error::{ErrorCode, Failure};
 
 /// An exit status, described in [`TABLE`]. The numbers never change their meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

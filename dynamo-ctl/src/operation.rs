@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use shared::id::OperationId;
-use shared::wire::background::JobKind;
-use shared::wire::operation::{Operation, OperationState, Transfer};
-use shared::wire::status::Liveness;
+use dynamo_types::id::OperationId;
+use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::operation::{Operation, OperationState, Transfer};
+use dynamo_types::wire::status::Liveness;
 
 use crate::app::Origin;
 use crate::poll::Poller;

@@ -5,14 +5,14 @@ pub(crate) use std::path::{Path, PathBuf};
 pub(crate) use std::time::Duration;
 
 pub(crate) use clap::Args;
+pub(crate) use dynamo_types::id::{BucketId, Name, NodeId};
+pub(crate) use dynamo_types::key::Key;
+pub(crate) use dynamo_types::map::ClusterMap;
+pub(crate) use dynamo_types::wire::Feature;
+pub(crate) use dynamo_types::wire::admin::Done;
+pub(crate) use dynamo_types::wire::cluster::{ClusterView, NodeView};
+pub(crate) use dynamo_types::wire::control::{Command, Query};
 pub(crate) use serde::Serialize;
-pub(crate) use shared::id::{BucketId, Name, NodeId};
-pub(crate) use shared::key::Key;
-pub(crate) use shared::map::ClusterMap;
-pub(crate) use shared::wire::Feature;
-pub(crate) use shared::wire::admin::Done;
-pub(crate) use shared::wire::cluster::{ClusterView, NodeView};
-pub(crate) use shared::wire::control::{Command, Query};
 
 pub(crate) use crate::app::App;
 pub(crate) use crate::exit::{self, Exit, Exits};

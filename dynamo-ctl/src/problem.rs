@@ -6,8 +6,8 @@ use std::{fmt, io};
 
 use dynamo_client::{ClientError, ProfileError};
 use dynamo_transport::AuthorityError;
+use dynamo_types::error::Outcome;
 use serde::Serialize;
-use shared::error::Outcome;
 
 use crate::exit::Exit;
 
@@ -238,7 +238,7 @@ impl From<io::Error> for Stop {
 #[cfg(test)]
 mod tests {
     use dynamo_client::{Attempt, Attempts, Trouble};
-    use shared::error::Failure;
+    use dynamo_types::error::Failure;
 
     use super::*;
 

@@ -8,8 +8,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use clap::ValueEnum;
+use dynamo_types::key::Key;
 use serde::{Deserialize, Serialize};
-use shared::key::Key;
 use unicode_width::UnicodeWidthStr;
 
 /// The encoding of keys on the command line.

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use shared::quantity;
+use dynamo_types::quantity;
 
 /// Parses a nonzero duration in the syntax of [`quantity`].
 pub fn duration(text: &str) -> Result<Duration, String> {

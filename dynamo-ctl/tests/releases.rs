@@ -13,8 +13,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use dynamo_testkit::{Cluster, Lab, Output};
+use dynamo_types::wire::Protocol;
 use serde_json::Value;
-use shared::wire::Protocol;
 
 /// Only a hang should reach it, however busy the machine is.
 const LONG_TIMEOUT: &str = "3m";

@@ -16,12 +16,12 @@ use dynamo_core::interface::measure::{Ending, Kind, Measure};
 use dynamo_core::record::row::Row;
 use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_node::observe::telemetry::{Archive, Observed, Recorder};
-use shared::id::{Boot, BucketId, NodeId};
-use shared::key::Key;
-use shared::token::Partitions;
-use shared::wire;
-use shared::wire::node::NodeReport;
-use shared::wire::telemetry::{Resolution, Since, Start};
+use dynamo_types::id::{Boot, BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::telemetry::{Resolution, Since, Start};
 
 type Failure = Box<dyn std::error::Error>;
 

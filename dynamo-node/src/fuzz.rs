@@ -1,7 +1,7 @@
 //! The private parsers, for the targets in `shared/fuzz`.
 
 use dynamo_core::interface::message::Envelope;
-use shared::wire::Protocol;
+use dynamo_types::wire::Protocol;
 
 pub use crate::cli::install::fuzz as install;
 pub use crate::gateway::fuzz as redis;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use dynamo_core::record::Record;
-use shared::token::Token;
+use dynamo_types::token::Token;
 
 /// Smaller records are bounded by the number of requests in flight.
 pub(crate) const LARGE_BYTES: usize = 64 << 10;

@@ -12,9 +12,9 @@ use std::path::Path;
 use dynamo_top::input::poller::Response;
 use dynamo_top::input::recorder::Recorder;
 use dynamo_top::input::replay::Replay;
-use shared::id::NodeId;
-use shared::wire::control::Report;
-use shared::wire::telemetry::{Packed, Page};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::telemetry::{Packed, Page};
 
 type Failure = Box<dyn std::error::Error>;
 

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use shared::id::Name;
-use shared::quantity;
+use dynamo_types::id::Name;
+use dynamo_types::quantity;
 
 use crate::tui::glyphs::Glyphs;
 use crate::tui::pane::Pane;

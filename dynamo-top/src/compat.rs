@@ -1,10 +1,10 @@
 //! Reads the recordings and audit logs of releases 0.1 to 0.3.
 
-use shared::id::Boot;
-use shared::wire::control::Report;
-use shared::wire::look::Seen;
-use shared::wire::protocol::decode_from;
-use shared::wire::{NotAMessage, Protocol};
+use dynamo_types::id::Boot;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::look::Seen;
+use dynamo_types::wire::protocol::decode_from;
+use dynamo_types::wire::{NotAMessage, Protocol};
 
 /// Decodes the `seen` field of a recording.
 pub(crate) fn decode_seen(protocol: Protocol, bytes: &[u8]) -> Result<Report, NotAMessage> {

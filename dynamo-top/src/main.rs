@@ -24,8 +24,8 @@ use dynamo_top::tui::keymap::{Keymap, KeymapLoadError};
 use dynamo_top::tui::terminal::is_drawable;
 use dynamo_top::tui::theme::{Depth, Theme};
 use dynamo_top::tui::widget::Skin;
+use dynamo_types::wire::Plane;
 use jiff::tz::TimeZone;
-use shared::wire::Plane;
 
 const FAILED: u8 = 1;
 const USAGE: u8 = 2;

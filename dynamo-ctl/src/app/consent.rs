@@ -5,8 +5,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, IsTerminal};
 
 use clap::Args;
-use shared::id::Name;
-use shared::key::Key;
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
 
 use crate::exit::Exit;
 use crate::output::Output;

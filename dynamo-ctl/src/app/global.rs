@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgAction, Args};
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 use crate::output::{Colour, Format, Shape};
 use crate::units;

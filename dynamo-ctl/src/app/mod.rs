@@ -11,9 +11,9 @@ use clap::parser::ValueSource;
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::{Administrator, Client, Observer, Profile, Profiles, Settings};
 use dynamo_transport::Role;
+use dynamo_types::id::{ClusterId, Name};
+use dynamo_types::wire::Plane;
 use serde::Serialize;
-use shared::id::{ClusterId, Name};
-use shared::wire::Plane;
 
 use self::global::Global;
 use self::interrupt::Interrupt;

@@ -1,12 +1,12 @@
 //! Parses bucket settings: a value, or a keyword that removes the override.
 
 use clap::{Args, ValueEnum};
-use shared::key::VALUE_BYTES_MAX;
-use shared::level::Durability;
-use shared::map::{ClusterMap, ConflictPolicy, SIBLINGS_MAX_MOST};
-use shared::quorum::NotAQuorum;
-use shared::wire::settings::BucketConfigPatch;
-use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
+use dynamo_types::key::VALUE_BYTES_MAX;
+use dynamo_types::level::Durability;
+use dynamo_types::map::{ClusterMap, ConflictPolicy, SIBLINGS_MAX_MOST};
+use dynamo_types::quorum::NotAQuorum;
+use dynamo_types::wire::settings::BucketConfigPatch;
+use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use crate::exit::Exit;
 use crate::problem::Problem;
@@ -288,7 +288,7 @@ mod tests {
 
     #[test]
     fn omitted_settings_are_unchanged() {
-        let mut bucket = shared::wire::settings::BucketConfig::new("carts".parse().unwrap());
+        let mut bucket = dynamo_types::wire::settings::BucketConfig::new("carts".parse().unwrap());
         bucket.r = Some(1);
         bucket.w = Some(3);
         let after = patch("--w default --siblings-max 2").unwrap().apply(&bucket);

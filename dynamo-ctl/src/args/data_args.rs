@@ -2,8 +2,8 @@
 
 use dynamo_client::shell::quoted;
 use dynamo_client::{Client, GetOptions};
-use shared::level::Durability;
-use shared::token::Token;
+use dynamo_types::level::Durability;
+use dynamo_types::token::Token;
 
 use crate::cluster::buckets::known;
 use crate::prelude::*;

@@ -7,9 +7,9 @@ use std::os::unix::fs::FileTypeExt;
 
 use dynamo_client::conditional::Precondition;
 use dynamo_client::{Client, ConflictPolicy, GetOptions};
-use shared::context::Context;
-use shared::key::Value;
-use shared::wire::client::Got;
+use dynamo_types::context::Context;
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::Got;
 
 use crate::args::condition::Condition;
 use crate::prelude::*;

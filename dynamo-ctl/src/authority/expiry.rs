@@ -5,7 +5,7 @@ use std::path::Path;
 use dynamo_client::findings::authorities::{EARLIER, newest};
 use dynamo_transport::authority::AuthorityInfo;
 use dynamo_transport::{Clock, Identity, files};
-use shared::wire::node::ValidityPeriod;
+use dynamo_types::wire::node::ValidityPeriod;
 
 use crate::units::{count, format_duration};
 
@@ -43,7 +43,7 @@ fn describe_expiry(until: u64, soon_s: u64, clock: &Clock) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use dynamo_transport::{Authority, Subject, Window};
-    use shared::id::ClusterId;
+    use dynamo_types::id::ClusterId;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use dynamo_transport::Authority;
 use dynamo_transport::Clock;
 use dynamo_transport::Window;
-use shared::id::ClusterId;
+use dynamo_types::id::ClusterId;
 
 use crate::authority::node_ids::NodeIds;
 use crate::authority::passphrase::{PassphraseArgs, passphrase_error};

@@ -12,7 +12,7 @@ use std::os::unix::fs::MetadataExt;
 
 use dynamo_transport::authority::describe;
 use dynamo_transport::{Authority, AuthorityError, Clock, Window, files};
-use shared::id::ClusterId;
+use dynamo_types::id::ClusterId;
 
 use self::passphrase::PassphraseArgs;
 use crate::prelude::*;

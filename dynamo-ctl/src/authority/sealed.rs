@@ -65,7 +65,7 @@ pub(crate) fn open(sealed_pem: &str, passphrase: &Passphrase) -> Result<String, 
 #[cfg(test)]
 mod tests {
     use dynamo_transport::{Authority, Window};
-    use shared::id::ClusterId;
+    use dynamo_types::id::ClusterId;
 
     use super::*;
 

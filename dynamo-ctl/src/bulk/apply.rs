@@ -8,10 +8,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use dynamo_client::conditional::Version;
 use dynamo_client::types::{DataType, OperationError};
 use dynamo_client::{BatchWrite, Client, ClientError, GetOptions, Origin, PutOptions};
+use dynamo_types::error::Failure;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Got;
 use futures_util::future::{join, join_all};
-use shared::error::Failure;
-use shared::map::ConflictPolicy;
-use shared::wire::client::Got;
 
 use crate::bulk::policy::{Absent, Decision, LineOutcome, Policy};
 use crate::bulk::replace::{collection_of, replace};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::wire::Plane;
-use shared::wire::audit::{BulkResolve, MassDeletion};
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::audit::{BulkResolve, MassDeletion};
 
 use crate::prelude::*;
 

@@ -3,9 +3,9 @@
 //! Nothing is overwritten silently. Existing versions are skipped, so importing a line is idempotent.
 
 use clap::Args;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{Got, Sibling};
 use serde::{Deserialize, Serialize};
-use shared::map::ConflictPolicy;
-use shared::wire::client::{Got, Sibling};
 
 use crate::dump::sibling::ImportSibling;
 
@@ -170,9 +170,9 @@ fn compare(found: &[Sibling], wanted: &[ImportSibling]) -> (Vec<usize>, usize) {
 
 #[cfg(test)]
 mod tests {
-    use shared::key::Value;
-    use shared::wire::client::ClockEntry;
-    use shared::wire::conflict::Circumstances;
+    use dynamo_types::key::Value;
+    use dynamo_types::wire::client::ClockEntry;
+    use dynamo_types::wire::conflict::Circumstances;
 
     use super::*;
 

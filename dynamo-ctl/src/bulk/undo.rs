@@ -1,8 +1,8 @@
 //! Decides how to bring back the siblings that `conflict resolve --save` has replaced. Pure.
 
-use shared::map::ConflictPolicy;
-use shared::wire::client::Sibling;
-use shared::wire::types::DataType;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::types::DataType;
 
 use crate::bulk::policy::{Decision, LineOutcome, Policy};
 use crate::dump::sibling::ImportSibling;

@@ -1,7 +1,7 @@
 //! Turns a decision into writes: their order, their timestamps, and which of them replace what was read. Pure.
 
-use shared::map::ConflictPolicy;
-use shared::wire::rpc::Origin;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::rpc::Origin;
 
 use crate::bulk::policy::LineOutcome;
 use crate::dump::sibling::ImportSibling;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_client::ClientError;
-use shared::quorum::Quorum;
-use shared::wire::admin::Init;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::Init;
 
 use crate::prelude::*;
 use crate::problem::StateAfter;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use dynamo_client::Client;
 use dynamo_client::ClientError;
+use dynamo_types::map::Bucket;
+use dynamo_types::wire::settings::BucketConfig;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use shared::map::Bucket;
-use shared::wire::settings::BucketConfig;
 
 use crate::prelude::*;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use dynamo_client::{ConflictStream, KnownConflict, Observer, census};
-use shared::wire::conflict::ConflictsAsked;
+use dynamo_types::wire::conflict::ConflictsAsked;
 
 use crate::app::Origin;
 use crate::cluster::buckets::known;

@@ -1,7 +1,7 @@
 //! Asks a node for its effective configuration.
 
 use dynamo_client::census::patience;
-use shared::wire::control::FromReport;
+use dynamo_types::wire::control::FromReport;
 
 use crate::prelude::*;
 

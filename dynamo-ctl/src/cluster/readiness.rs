@@ -1,7 +1,7 @@
 //! Whether a node that has started is ready.
 
-use shared::wire::node::NodeReport;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::status::Liveness;
 
 use crate::prelude::*;
 

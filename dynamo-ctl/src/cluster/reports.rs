@@ -1,9 +1,9 @@
 //! Asks the members for their client reports or slow logs.
 
+use dynamo_types::wire::clients::ClientsReport;
+use dynamo_types::wire::control::FromReport;
+use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
-use shared::wire::clients::ClientsReport;
-use shared::wire::control::FromReport;
-use shared::wire::status::Liveness;
 
 use crate::prelude::*;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use dynamo_client::{Client, ClientError, Observer, census};
-use shared::wire::cluster::Status;
-use shared::wire::hint::HintsView;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::hint::HintsView;
+use dynamo_types::wire::status::Liveness;
 use tokio::task::JoinHandle;
 
 use crate::prelude::*;

@@ -11,12 +11,12 @@ use dynamo_client::findings::{
 use dynamo_client::observe::Collector;
 use dynamo_client::shell::quoted;
 use dynamo_client::zones::Topology;
-use shared::id::NodeId;
-use shared::map::ClusterMap;
-use shared::wire::Plane;
-use shared::wire::cluster::NodeView;
-use shared::wire::node::NodeReport;
-use shared::wire::replication::ReplicationReport;
+use dynamo_types::id::NodeId;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::replication::ReplicationReport;
 
 use crate::app::{App, peer_cache};
 use crate::members::{Members, unexpected_response};

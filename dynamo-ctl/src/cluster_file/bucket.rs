@@ -1,10 +1,10 @@
 //! A bucket in the cluster file. Its keys are the flags of `bucket set`.
 
+use dynamo_types::level::Durability;
+use dynamo_types::map::{ConflictPolicy, SIBLINGS_MAX_MOST};
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 use serde::Deserialize;
-use shared::level::Durability;
-use shared::map::{ConflictPolicy, SIBLINGS_MAX_MOST};
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
-use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use crate::args::bucket_settings::value_limit;
 use crate::dump::databases::RECORDS_BUCKET;
@@ -66,7 +66,7 @@ pub(crate) fn is_implicit(name: &Name) -> bool {
 }
 
 fn is_for_redis(name: &Name) -> bool {
-    shared::redis::default_buckets().contains(name) || name.as_str() == RECORDS_BUCKET
+    dynamo_types::redis::default_buckets().contains(name) || name.as_str() == RECORDS_BUCKET
 }
 
 fn default_policy(name: &Name) -> ConflictPolicy {

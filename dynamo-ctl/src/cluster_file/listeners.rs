@@ -1,7 +1,7 @@
 //! The addresses and names that a running node was configured with.
 
+use dynamo_types::wire::node::ConfigurationReport;
 use futures_util::future::join_all;
-use shared::wire::node::ConfigurationReport;
 
 use crate::cluster::node_config::fetch;
 use crate::prelude::*;

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use dynamo_client::address::is_written_well;
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
 use serde::Deserialize;
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
 use toml::de::DeTable;
 
 use self::bucket::BucketEntry;
@@ -308,7 +308,7 @@ mod tests {
 
         #[test]
         fn exported_limits_are_exact(ms in 1..10_u64.pow(11), bytes in 1..10_u64.pow(13)) {
-            let mut bucket = shared::wire::settings::BucketConfig::new("carts".parse().unwrap());
+            let mut bucket = dynamo_types::wire::settings::BucketConfig::new("carts".parse().unwrap());
             bucket.time_to_live_ms = Some(ms);
             bucket.quota.bytes = Some(bytes);
             prop_assert_eq!(BucketEntry::of(&bucket).config(&bucket.name, 3, None), Ok(bucket));

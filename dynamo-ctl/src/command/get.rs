@@ -2,9 +2,9 @@
 
 use dynamo_client::Client;
 use dynamo_client::types::{Collection, DataType, OperationError};
-use shared::map::ConflictPolicy;
-use shared::wire::client::{ClockEntry, Got, Sibling};
-use shared::wire::update::Version;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{ClockEntry, Got, Sibling};
+use dynamo_types::wire::update::Version;
 
 use crate::args::data_args::{Place, ReadArgs};
 use crate::cluster::buckets::{known, map_with};
@@ -200,8 +200,11 @@ impl Get {
     }
 
     fn show_all(&self, output: &mut Output, got: &Got) -> Result<Exit, Stop> {
-        let values: Vec<&[u8]> =
-            got.siblings.iter().filter_map(|s| s.value.as_ref().map(shared::key::Value::as_bytes)).collect();
+        let values: Vec<&[u8]> = got
+            .siblings
+            .iter()
+            .filter_map(|s| s.value.as_ref().map(dynamo_types::key::Value::as_bytes))
+            .collect();
         self.show_terminated(output, &values)
     }
 
@@ -290,7 +293,7 @@ impl GetOutput {
             let collection = Collection::of(sibling);
             let is_collection = data_type.is_some_and(DataType::is_collection);
             let value = if is_collection { None } else { sibling.value.as_ref() };
-            let bytes = value.map(shared::key::Value::as_bytes);
+            let bytes = value.map(dynamo_types::key::Value::as_bytes);
             SiblingRow {
                 sibling: number,
                 value: bytes.map(JsonBytes::from),
@@ -362,8 +365,8 @@ impl Item for SiblingRow {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-    use shared::context::Context;
-    use shared::key::Value;
+    use dynamo_types::context::Context;
+    use dynamo_types::key::Value;
 
     use super::*;
     use crate::output::tests::captured;
@@ -381,7 +384,7 @@ mod tests {
             wall_ms: 1_700_000_000_000,
             expires_ms: None,
             policy: ConflictPolicy::Siblings,
-            circumstances: shared::wire::conflict::Circumstances::default(),
+            circumstances: dynamo_types::wire::conflict::Circumstances::default(),
         }
     }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use dynamo_client::KeyStream;
 use dynamo_client::keys::ScanOptions;
+use dynamo_types::error::Failure;
 use serde::ser::{SerializeStruct, Serializer};
-use shared::error::Failure;
 
 use crate::args::data_args::{KeyLines, Place, continuation_flags};
 use crate::cluster::site_lag::SiteLag;

@@ -9,9 +9,9 @@ use std::time::{Duration, SystemTime};
 
 use dynamo_client::Profile;
 use dynamo_transport::files;
+use dynamo_types::id::Name;
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
 
 use crate::completion::Subject;
 use crate::text::variant_name;

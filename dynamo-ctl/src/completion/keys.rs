@@ -5,13 +5,13 @@ use std::net::SocketAddr;
 
 use dynamo_cli::{Candidate, CompletionContext};
 use dynamo_client::{Client, GetOptions, Observer, Profile};
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::key::Key;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::conflict::ConflictsAsked;
+use dynamo_types::wire::control::{Query, Report};
 use futures_util::StreamExt;
 use futures_util::stream::{self, Stream};
-use shared::id::{BucketId, Name};
-use shared::key::Key;
-use shared::map::ClusterMap;
-use shared::wire::conflict::ConflictsAsked;
-use shared::wire::control::{Query, Report};
 use tokio::time::Instant;
 
 use crate::completion::Subject;

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use dynamo_client::{ClientError, Observer, Profile, Settings};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, Status};
+use dynamo_types::wire::control::{FromReport, Query};
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::status::Liveness;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use shared::map::ClusterMap;
-use shared::wire::Plane;
-use shared::wire::cluster::{ClusterView, NodeView, Status};
-use shared::wire::control::{FromReport, Query};
-use shared::wire::replication::ReplicationReport;
-use shared::wire::status::Liveness;
 use tokio::time::Instant;
 
 use crate::completion::cache::Names;

@@ -16,8 +16,8 @@ use dynamo_cli::{Candidate, CompletionContext, script};
 use dynamo_client::Profiles;
 use dynamo_client::findings::thresholds::Knob;
 use dynamo_client::findings::{Check, Criteria};
+use dynamo_types::id::Name;
 use serde::Serialize;
-use shared::id::Name;
 
 use crate::cli;
 use crate::command::explain;

@@ -1,6 +1,6 @@
 //! Chooses and prints a value that was read, or reports that there is none.
 
-use shared::wire::client::{Got, Sibling};
+use dynamo_types::wire::client::{Got, Sibling};
 
 use crate::prelude::*;
 use crate::text::is_terminal_safe;

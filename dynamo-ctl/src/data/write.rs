@@ -2,9 +2,9 @@
 
 use dynamo_client::Client;
 use dynamo_client::conditional::{Operation, Precondition};
-use shared::context::Context;
-use shared::level::Durability;
-use shared::wire::client::Written;
+use dynamo_types::context::Context;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::client::Written;
 
 use crate::args::condition;
 use crate::args::data_args::KeyLocation;
@@ -167,9 +167,9 @@ impl WriteReport {
 
 #[cfg(test)]
 mod tests {
-    use shared::context::Context;
-    use shared::level::Durability;
-    use shared::wire::client::Written;
+    use dynamo_types::context::Context;
+    use dynamo_types::level::Durability;
+    use dynamo_types::wire::client::Written;
 
     use super::*;
     use crate::output::Format;

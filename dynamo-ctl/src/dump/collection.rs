@@ -5,9 +5,9 @@ use std::fmt;
 
 use dynamo_client::types::Collection;
 use dynamo_client::types::DataType;
+use dynamo_types::key::Value;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use shared::key::Value;
 
 use super::sibling::InputBytes;
 use crate::text::{JsonBytes, preview};

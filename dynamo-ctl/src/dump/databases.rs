@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::redis::{DATABASES_SERVICE, buckets_of, default_buckets};
+use dynamo_types::redis::{DATABASES_SERVICE, buckets_of, default_buckets};
 
 use crate::prelude::*;
 

@@ -7,9 +7,9 @@
 use std::borrow::Cow;
 
 use bytes::Bytes;
+use dynamo_types::id::{Name, NotAName};
+use dynamo_types::key::Key;
 use serde::{Deserialize, Serialize};
-use shared::id::{Name, NotAName};
-use shared::key::Key;
 
 use crate::dump::collection::FieldsIn;
 use crate::dump::sibling::{ImportSibling, InputBytes, SiblingIn, SiblingOut};
@@ -270,11 +270,11 @@ fn check_is_millis(expiry: u64) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use shared::key::Value;
-    use shared::map::ConflictPolicy;
-    use shared::wire::client::{ClockEntry, Sibling};
-    use shared::wire::conflict::Circumstances;
-    use shared::wire::types::Collection;
+    use dynamo_types::key::Value;
+    use dynamo_types::map::ConflictPolicy;
+    use dynamo_types::wire::client::{ClockEntry, Sibling};
+    use dynamo_types::wire::conflict::Circumstances;
+    use dynamo_types::wire::types::Collection;
 
     use super::*;
     use crate::schema::sample;
@@ -282,7 +282,7 @@ mod tests {
     fn sibling(value: Option<&'static [u8]>, expires_ms: Option<u64>) -> Sibling {
         Sibling {
             value: value.map(Value::from),
-            dot: ClockEntry { actor: 1, node: Some(shared::id::NodeId(1)), counter: 1, wall_ms: 5 },
+            dot: ClockEntry { actor: 1, node: Some(dynamo_types::id::NodeId(1)), counter: 1, wall_ms: 5 },
             wall_ms: 5,
             expires_ms,
             policy: ConflictPolicy::Siblings,

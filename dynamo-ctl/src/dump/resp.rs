@@ -1,8 +1,8 @@
 //! Keys as the Redis commands that recreate them, in the input format of `redis-cli --pipe`.
 
-use shared::key::{Key, Value};
-use shared::wire::types::Collection;
-use shared::wire::update::Contents;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::Contents;
 
 use super::line::Header;
 use crate::units::finite_expiry;

@@ -3,12 +3,12 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use dynamo_types::key::Value;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::types::{Collection, DataType};
 use serde::{Deserialize, Serialize};
-use shared::key::Value;
-use shared::map::ClusterMap;
-use shared::wire::client::Sibling;
-use shared::wire::conflict::Circumstances;
-use shared::wire::types::{Collection, DataType};
 
 use super::collection::{self, FieldOut, FieldsIn};
 use crate::text::JsonBytes;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
-use shared::wire::admin::Done;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::Command;
-use shared::wire::status::Liveness;
 
 use super::freshness::check_may_send;
 use super::{Members, node_error, unexpected_response};

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use shared::wire::cluster::{NodeView, Status};
-use shared::wire::control::Command;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::cluster::{NodeView, Status};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::status::Liveness;
 
 use super::Members;
 use crate::app::App;

@@ -9,9 +9,9 @@ use std::net::SocketAddr;
 use std::str::FromStr;
 
 use dynamo_client::near::near;
-use shared::id::Name;
-use shared::wire::cluster::{NodeView, Status};
-use shared::wire::plan::Change;
+use dynamo_types::id::Name;
+use dynamo_types::wire::cluster::{NodeView, Status};
+use dynamo_types::wire::plan::Change;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
@@ -260,7 +260,7 @@ fn describe(nodes: &[&NodeView]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
     use crate::schema::sample;

@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::plan::Change;
 use futures_util::future::join_all;
-use shared::wire::cluster::NodeView;
-use shared::wire::plan::Change;
 
 use super::Members;
 use crate::problem::Problem;

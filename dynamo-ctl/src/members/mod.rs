@@ -15,11 +15,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::{Answers, ClientError, Observer, census};
-use shared::id::NodeId;
-use shared::map::ClusterMap;
-use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
-use shared::wire::node::NodeReport;
-use shared::wire::operation::{Operation, Transfer};
+use dynamo_types::id::NodeId;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, RingView, Status};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::operation::{Operation, Transfer};
 
 use self::lookup::NodeRef;
 use crate::app::{App, Intent, peer_cache};
@@ -241,7 +241,7 @@ fn order(answered: Vec<SocketAddr>, queried: &[SocketAddr], view: &ClusterView) 
 #[cfg(test)]
 mod tests {
     use dynamo_client::{Attempt, Attempts, Trouble};
-    use shared::error::Failure;
+    use dynamo_types::error::Failure;
 
     use super::*;
     use crate::schema::sample;

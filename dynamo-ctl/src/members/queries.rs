@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use dynamo_client::findings::background::Activity;
 use dynamo_client::health::sites::Sites;
+use dynamo_types::id::BucketId;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::control::{FromReport, Query};
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
-use shared::id::BucketId;
-use shared::wire::Feature;
-use shared::wire::background::JobKind;
-use shared::wire::control::{FromReport, Query};
-use shared::wire::replication::ReplicationReport;
-use shared::wire::settings::{BucketConfig, ClusterConfig};
-use shared::wire::status::Liveness;
 
 use super::Members;
 use crate::problem::Problem;

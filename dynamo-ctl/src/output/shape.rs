@@ -9,8 +9,8 @@ use std::io;
 
 use clap::Args;
 use dynamo_client::near::near_text;
+use dynamo_types::quantity;
 use serde_json::{Map, Value};
-use shared::quantity;
 
 use super::column::Heading;
 use super::document::Rows;

@@ -207,7 +207,7 @@ mod tests {
         assert_eq!(bars.parts.len(), 1);
 
         let mut done = operation();
-        done.state = shared::wire::operation::OperationState::Done;
+        done.state = dynamo_types::wire::operation::OperationState::Done;
         bars.show(&tracker.report(1000, &done, &view(), None));
         assert!(bars.parts.is_empty(), "what is copied has no bar any more");
     }

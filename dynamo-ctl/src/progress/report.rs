@@ -1,7 +1,7 @@
 //! Progress of a ring change, as text and JSON.
 
+use dynamo_types::wire::operation::OperationState;
 use serde::Serialize;
-use shared::wire::operation::OperationState;
 
 use crate::progress::{Gauge, Progress};
 use crate::text::variant_name;

@@ -1,7 +1,7 @@
 //! Progress of tasks that each node runs independently.
 
+use dynamo_types::wire::repair::TaskKind;
 use serde::Serialize;
-use shared::wire::repair::TaskKind;
 
 use crate::progress::{Gauge, Progress};
 use crate::text::variant_name;

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{NodeId, OperationId};
-use shared::token::PartitionId;
-use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView, Status};
-use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
-use shared::wire::status::Liveness;
+use dynamo_types::id::{NodeId, OperationId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{ClusterView, PartitionView, Phase, RingView, Status};
+use dynamo_types::wire::operation::{Operation, OperationState, Transfer, TransferStage};
+use dynamo_types::wire::status::Liveness;
 
 use crate::members::name_of;
 use crate::progress::rate::Rate;

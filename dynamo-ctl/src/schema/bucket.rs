@@ -1,11 +1,11 @@
 //! A bucket's effective settings, and the origin of each.
 
+use dynamo_types::id::BucketId;
+use dynamo_types::level::Durability;
+use dynamo_types::map::{ClusterMap, ConflictPolicy};
+use dynamo_types::wire::settings::BucketConfig;
+use dynamo_types::wire::usage::UsageReport;
 use serde::Serialize;
-use shared::id::BucketId;
-use shared::level::Durability;
-use shared::map::{ClusterMap, ConflictPolicy};
-use shared::wire::settings::BucketConfig;
-use shared::wire::usage::UsageReport;
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{aligned, becomes, variant_name};

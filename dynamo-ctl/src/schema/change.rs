@@ -1,11 +1,11 @@
 //! A change of the ring. Every kind has the same fields, so that many of them make one table.
 
+use dynamo_types::id::{Name, OperationId};
+use dynamo_types::wire::balance::{Assignment, PartitionLoad, Reassignment};
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::plan::{Author, Change};
+use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
 use serde::{Deserialize, Serialize};
-use shared::id::{Name, OperationId};
-use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
-use shared::wire::cluster::ClusterView;
-use shared::wire::plan::{Author, Change};
-use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::output::{Column, Item, cell, or_dash};
 use crate::units::format_timestamp;

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::client::ClockEntry;
 use serde::Serialize;
-use shared::map::ClusterMap;
-use shared::wire::client::ClockEntry;
 
 use crate::units::format_timestamp;
 

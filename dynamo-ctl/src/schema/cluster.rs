@@ -1,8 +1,8 @@
 //! The output schema of the cluster-wide settings.
 
+use dynamo_types::id::Name;
+use dynamo_types::wire::settings::ClusterConfig;
 use serde::Serialize;
-use shared::id::Name;
-use shared::wire::settings::ClusterConfig;
 
 use crate::text::{aligned, becomes};
 use crate::units::format_bytes;

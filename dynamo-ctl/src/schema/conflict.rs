@@ -1,10 +1,10 @@
 //! A key with siblings, as reported by the nodes' conflict indexes.
 
 use dynamo_client::KnownConflict;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::conflict::Cause;
 use serde::Serialize;
-use shared::id::{BucketId, NodeId};
-use shared::map::ClusterMap;
-use shared::wire::conflict::Cause;
 
 use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, KeyEncoding, preview};

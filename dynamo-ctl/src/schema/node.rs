@@ -1,8 +1,8 @@
 //! The output schema of a member, former member or pending node.
 
+use dynamo_types::wire::cluster::{ClusterView, NodeView, Status};
+use dynamo_types::wire::status::Liveness;
 use serde::Serialize;
-use shared::wire::cluster::{ClusterView, NodeView, Status};
-use shared::wire::status::Liveness;
 
 use crate::members::lookup;
 use crate::output::{Cell, Column, Item, cell, or_dash};

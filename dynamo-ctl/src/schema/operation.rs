@@ -1,10 +1,10 @@
 //! The output schema of a long-running operation.
 
+use dynamo_types::id::OperationId;
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::replication::ReplicationReport;
 use serde::Serialize;
-use shared::id::OperationId;
-use shared::wire::cluster::ClusterView;
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::replication::ReplicationReport;
 
 use crate::members::{Members, name_of};
 use crate::output::{Column, Item, cell, or_dash};

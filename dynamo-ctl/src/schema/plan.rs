@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::plan::{Blocker, Plan, Share};
+use dynamo_types::wire::replication::PlanQuery;
 use serde::{Deserialize, Serialize};
-use shared::id::{Name, NodeId};
-use shared::wire::cluster::ClusterView;
-use shared::wire::plan::{Blocker, Plan, Share};
-use shared::wire::replication::PlanQuery;
 
 use crate::compat::repeats_replica_change;
 use crate::output::{Column, Document, Item, cell, or_dash};

@@ -1,8 +1,8 @@
 //! The output schema of a quarantined record.
 
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::repair::{Quarantined, QuarantinedValue};
 use serde::Serialize;
-use shared::map::ClusterMap;
-use shared::wire::repair::{Quarantined, QuarantinedValue};
 
 use crate::dump::collection::{self, FieldOut, noun};
 use crate::output::{Column, Item, cell};

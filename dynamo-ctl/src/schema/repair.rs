@@ -1,11 +1,11 @@
 //! The output schema of a node's repair tasks, scheduled repairs and tombstone collection.
 
-use serde::Serialize;
-use shared::map::ClusterMap;
-use shared::wire::cluster::NodeView;
-use shared::wire::repair::{
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::repair::{
     Comparison, ComparisonPurpose, HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind,
 };
+use serde::Serialize;
 
 use crate::output::{Cell, Column, Item, cell};
 use crate::schema::conflict::bucket_label;
@@ -322,8 +322,8 @@ impl Item for RepairForm {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::{BucketId, NodeId};
-    use shared::token::PartitionId;
+    use dynamo_types::id::{BucketId, NodeId};
+    use dynamo_types::token::PartitionId;
 
     use super::*;
     use crate::output::tests::captured;

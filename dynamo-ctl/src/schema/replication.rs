@@ -1,10 +1,10 @@
 //! The replication factor, with its staged and running changes.
 
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::replication::ReplicationReport;
 use serde::{Deserialize, Serialize};
-use shared::quorum::Quorum;
-use shared::wire::cluster::ClusterView;
-use shared::wire::operation::OperationState;
-use shared::wire::replication::ReplicationReport;
 
 use crate::units::count;
 
@@ -106,7 +106,7 @@ impl ReplicationForm {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::replication::ReplicasChange;
+    use dynamo_types::wire::replication::ReplicasChange;
 
     use super::*;
     use crate::schema::sample;

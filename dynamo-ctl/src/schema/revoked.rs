@@ -12,7 +12,7 @@ pub(crate) struct RevokedRow {
 }
 
 impl RevokedRow {
-    pub(crate) fn new(revoked: &shared::wire::cluster::Revoked) -> Self {
+    pub(crate) fn new(revoked: &dynamo_types::wire::cluster::Revoked) -> Self {
         Self {
             serial: revoked.serial.clone(),
             holder: revoked.holder.clone(),

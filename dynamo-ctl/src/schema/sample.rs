@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{Boot, BucketId, ClusterId, Name, NodeId, OperationId, PlanId};
-use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, Member};
-use shared::quorum::Quorum;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::Protocol;
-use shared::wire::cluster::{
+use dynamo_types::id::{Boot, BucketId, ClusterId, Name, NodeId, OperationId, PlanId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ClusterMap, Member};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::cluster::{
     ClusterView, NodeView, PartitionView, Phase, Program, RingChange, RingView, Status, TransferLimits,
 };
-use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
-use shared::wire::plan::{Author, Blocker, Change, Move, Pair, Plan, Share, Staged};
-use shared::wire::repair::{HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind};
-use shared::wire::replication::ReplicationReport;
-use shared::wire::status::{Liveness, Whoami};
+use dynamo_types::wire::operation::{Operation, OperationState, Transfer, TransferStage};
+use dynamo_types::wire::plan::{Author, Blocker, Change, Move, Pair, Plan, Share, Staged};
+use dynamo_types::wire::repair::{HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind};
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::status::{Liveness, Whoami};
 
 /// 2026-11-22T12:00:00Z.
 pub(crate) const NOON_MS: u64 = 1_795_348_800_000;

@@ -1,10 +1,10 @@
 //! One sibling of a key: its value, dot, timestamp and the conditions of the write.
 
+use dynamo_types::key::Value;
+use dynamo_types::map::{ClusterMap, ConflictPolicy};
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::conflict::Circumstances;
 use serde::Serialize;
-use shared::key::Value;
-use shared::map::{ClusterMap, ConflictPolicy};
-use shared::wire::client::Sibling;
-use shared::wire::conflict::Circumstances;
 
 use super::clock::{ClockEntryForm, disambiguate_incarnations};
 use crate::output::{Column, Item, cell, or_unknown};

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::client::ClockEntry;
+use dynamo_types::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
+use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep};
+use dynamo_types::wire::update::Version;
 use serde::Serialize;
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::map::ClusterMap;
-use shared::wire::client::ClockEntry;
-use shared::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
-use shared::wire::trace::{Trace, TraceEvent, TraceStep};
-use shared::wire::update::Version;
 
 use crate::output::{Column, Item, Tone, cell};
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
@@ -303,10 +303,10 @@ impl Item for EventForm {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use shared::context::Context;
-    use shared::error::Failure;
-    use shared::wire::client::{Got, Written};
-    use shared::wire::trace::TracedAnswer;
+    use dynamo_types::context::Context;
+    use dynamo_types::error::Failure;
+    use dynamo_types::wire::client::{Got, Written};
+    use dynamo_types::wire::trace::TracedAnswer;
 
     use super::*;
     use crate::output::tests::captured;

@@ -1,6 +1,6 @@
 //! The limits on transfers.
 
-use shared::wire::cluster::TransferLimits;
+use dynamo_types::wire::cluster::TransferLimits;
 
 use crate::prelude::*;
 

@@ -1,12 +1,12 @@
 //! How a traced request ended, without the value.
 
+use dynamo_types::key::Value;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::conditional::UpdateTrace;
+use dynamo_types::wire::trace::{Trace, TracedAnswer};
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::{OperationError, Output};
 use serde::Serialize;
-use shared::key::Value;
-use shared::level::Durability;
-use shared::wire::conditional::UpdateTrace;
-use shared::wire::trace::{Trace, TracedAnswer};
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::{OperationError, Output};
 
 use crate::problem::Problem;
 use crate::units::{count, format_bytes};

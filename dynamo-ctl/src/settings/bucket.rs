@@ -1,9 +1,9 @@
 //! Changes a bucket's settings, and warns of the consequences.
 
-use shared::map::ConflictPolicy;
-use shared::quorum::Quorum;
-use shared::wire::admin::BucketExpects;
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use crate::prelude::*;
 use crate::schema::cluster::overlap_warning;

@@ -1,7 +1,7 @@
 //! The checks before an existing bucket becomes linearizable.
 
-use shared::map::ConflictPolicy;
-use shared::wire::settings::BucketConfig;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::settings::BucketConfig;
 
 use crate::cluster::conflicts::any_in;
 use crate::cluster::survey::Survey;

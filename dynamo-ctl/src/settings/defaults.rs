@@ -1,7 +1,7 @@
 //! Checks a change of the cluster-wide defaults, and warns of its consequences.
 
-use shared::level::Durability;
-use shared::wire::settings::ClusterConfig;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::settings::ClusterConfig;
 
 use crate::prelude::*;
 use crate::schema::cluster::overlap_warning;

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use dynamo_client::health::sites::Sites;
 use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums, Service};
-use shared::wire::cluster::{RingView, Status};
-use shared::wire::settings::{BucketConfig, ClusterConfig};
-use shared::wire::status::Liveness;
-use shared::wire::usage::UsageReport;
+use dynamo_types::wire::cluster::{RingView, Status};
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::usage::UsageReport;
 
 use crate::prelude::*;
 

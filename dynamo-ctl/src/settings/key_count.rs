@@ -1,7 +1,7 @@
 //! Finds out what the deletion of a bucket would destroy.
 
 use dynamo_client::{Client, ScanOptions};
-use shared::wire::status::Liveness;
+use dynamo_types::wire::status::Liveness;
 use tokio::time::timeout;
 
 use crate::cluster::site_lag::SiteLag;

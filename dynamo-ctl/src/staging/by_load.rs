@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::balance::{FULL_EFFORT, Input, Measure, Node, NodeLoad, Outcome, balance};
-use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
-use shared::wire::plan::Share;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::balance::{FULL_EFFORT, Input, Measure, Node, NodeLoad, Outcome, balance};
+use dynamo_types::wire::balance::{Assignment, PartitionLoad, Reassignment};
+use dynamo_types::wire::plan::Share;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::prelude::*;
 use crate::schema::plan::PlanFile;

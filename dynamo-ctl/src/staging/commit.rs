@@ -1,7 +1,7 @@
 //! Checks just before a commit that nothing blocks the plan.
 
-use shared::wire::replication::PlanQuery;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::status::Liveness;
 
 use crate::poll::Poller;
 use crate::prelude::*;

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use shared::id::PlanId;
-use shared::wire::cluster::ClusterView;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::id::PlanId;
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::exit::Exit;
 use crate::problem::{Problem, SCHEMA};
@@ -56,7 +56,7 @@ pub(crate) fn member_changes(plan: &PlanForm) -> Result<Vec<Change>, Problem> {
 /// Parses the plan's id, if it has one.
 pub(crate) fn id(plan: &PlanForm) -> Result<Option<PlanId>, Problem> {
     let id = plan.plan.as_deref().map(str::parse).transpose();
-    id.map_err(|error: shared::id::NotAnId| invalid(error.to_string()))
+    id.map_err(|error: dynamo_types::id::NotAnId| invalid(error.to_string()))
 }
 
 fn invalid(reason: String) -> Problem {

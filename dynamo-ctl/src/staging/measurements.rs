@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::balance::Pinned;
-use shared::token::PartitionId;
-use shared::wire::balance::{LoadReport, PartitionLoad, PartitionTraffic, WINDOW_SECONDS_MAX};
-use shared::wire::status::Liveness;
+use dynamo_types::balance::Pinned;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::balance::{LoadReport, PartitionLoad, PartitionTraffic, WINDOW_SECONDS_MAX};
+use dynamo_types::wire::status::Liveness;
 
 use crate::poll::Poller;
 use crate::prelude::*;
@@ -175,9 +175,9 @@ fn check_all_serve(members: &Members) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::BucketId;
-    use shared::key::Key;
-    use shared::token::Token;
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::Key;
+    use dynamo_types::token::Token;
 
     use super::*;
 

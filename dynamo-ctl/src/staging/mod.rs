@@ -9,9 +9,9 @@ pub(crate) mod one_step;
 pub(crate) mod report;
 pub(crate) mod sites;
 
-use shared::wire::balance::Reassignment;
-use shared::wire::plan::{Change, Plan};
-use shared::wire::replication::{PlanQuery, ReplicationReport};
+use dynamo_types::wire::balance::Reassignment;
+use dynamo_types::wire::plan::{Change, Plan};
+use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
 
 use self::report::print;
 use self::sites::affected_buckets;
@@ -172,7 +172,7 @@ pub(crate) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool,
 mod tests {
     use super::*;
     use crate::schema::sample;
-    use shared::wire::plan::Change;
+    use dynamo_types::wire::plan::Change;
 
     #[test]
     fn a_plan_is_not_mixed_with_what_others_staged() {

@@ -2,9 +2,9 @@
 
 use std::time::Instant;
 
-use shared::id::OperationId;
-use shared::wire::admin::Commit;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::id::OperationId;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::app::consent::{Confirm, announce, confirm_or_prompt};
 use crate::members::lost;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 use crate::exit::Exit;
 use crate::output::{Format, Output, table_lines};

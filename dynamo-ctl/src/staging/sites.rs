@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::wire::conditional::ConditionalReport;
-use shared::wire::plan::{Plan, Share};
+use dynamo_types::wire::conditional::ConditionalReport;
+use dynamo_types::wire::plan::{Plan, Share};
 
 use crate::cluster::survey::STATUS_TIMEOUT;
 use crate::prelude::*;

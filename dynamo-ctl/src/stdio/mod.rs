@@ -11,10 +11,10 @@ use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use dynamo_types::context::Context;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::key::{VALUE_BYTES_MAX, Value};
 use futures_util::future::OptionFuture;
-use shared::context::Context;
-use shared::error::ErrorCode;
-use shared::key::{VALUE_BYTES_MAX, Value};
 use tokio::io::Interest;
 use tokio::net::unix::pipe::Sender;
 
@@ -22,7 +22,7 @@ use crate::problem::Problem;
 use crate::units::format_bytes;
 
 /// The maximum size of a context as text, including surrounding whitespace.
-const CONTEXT_TEXT_BYTES_MAX: usize = shared::context::CONTEXT_BYTES_MAX * 2;
+const CONTEXT_TEXT_BYTES_MAX: usize = dynamo_types::context::CONTEXT_BYTES_MAX * 2;
 
 /// Points to the cluster's limit, which is usually lower than the hard one.
 const LIMIT_HINT: &str =
@@ -68,11 +68,11 @@ pub async fn context_in(path: &Path) -> Result<Context, Problem> {
             .because(reason)
             .with_hint("create one with `dynamo-ctl get KEY --context-out FILE`")
     };
-    let text = shared::text::decode(&text).map_err(|error| invalid(error.to_string()))?;
+    let text = dynamo_types::text::decode(&text).map_err(|error| invalid(error.to_string()))?;
     if text.trim().is_empty() {
         return Err(invalid("the file is empty".to_owned()));
     }
-    text.parse().map_err(|error: shared::context::NotAContext| invalid(error.to_string()))
+    text.parse().map_err(|error: dynamo_types::context::NotAContext| invalid(error.to_string()))
 }
 
 /// The output file for a context. It is opened before the request, so that no write happens if its context
@@ -129,7 +129,7 @@ impl Drop for ContextFile {
 /// Like [`bytes()`], decoded from any supported text encoding.
 pub async fn text(path: &Path, bytes_max: usize) -> Result<String, Problem> {
     let bytes = bytes(path, bytes_max).await?;
-    shared::text::decode(&bytes).map_err(|error| {
+    dynamo_types::text::decode(&bytes).map_err(|error| {
         Problem::usage(format!("cannot read {} as text", path.display())).because(error.to_string())
     })
 }

@@ -1,11 +1,11 @@
 //! Bucket commands against a fake cluster.
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::map::ConflictPolicy;
-use shared::wire::admin::BucketExpects;
-use shared::wire::control::Command;
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use crate::tests::fake::FakeCluster;
 

@@ -5,17 +5,17 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::{Arc, Mutex};
 
-use shared::error::Failure;
-use shared::id::{BucketId, NodeId};
-use shared::key::{Key, Value};
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::token::Token;
-use shared::wire::client::{Got, Put, Written};
-use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
-use shared::wire::control::{Query, Report};
-use shared::wire::node::NodeReport;
-use shared::wire::rpc::{Answer, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::{Got, Put, Written};
+use dynamo_types::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::rpc::{Answer, Verb};
 
 use crate::tests::fake::FakeCluster;
 use crate::tests::siblings;

@@ -11,21 +11,21 @@ use dynamo_client::{Pair, Profile, Profiles};
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Settings, Subject, Window,
 };
-use shared::compat::{decode_command, decode_query};
-use shared::error::Failure;
-use shared::id::{BucketId, ClusterId, NodeId, PlanId};
-use shared::level::Durability;
-use shared::map::{ClusterMap, Member};
-use shared::token::Partitions;
-use shared::wire::admin::{AdminResult, Done};
-use shared::wire::cluster::{ClusterView, RingView};
-use shared::wire::control::{Command, Query, QueryResult, Report};
-use shared::wire::operation::{OperationState, Transfer};
-use shared::wire::plan::{Author, Change, Plan, Proposal, Staged};
-use shared::wire::replication::{ReplicationReport, StagedReplicas};
-use shared::wire::rpc::{Answer, Request, Response, Verb};
-use shared::wire::settings::{BucketConfig, ClusterConfig};
-use shared::wire::{Plane, decode, encode};
+use dynamo_types::compat::{decode_command, decode_query};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, ClusterId, NodeId, PlanId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::{ClusterMap, Member};
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::admin::{AdminResult, Done};
+use dynamo_types::wire::cluster::{ClusterView, RingView};
+use dynamo_types::wire::control::{Command, Query, QueryResult, Report};
+use dynamo_types::wire::operation::{OperationState, Transfer};
+use dynamo_types::wire::plan::{Author, Change, Plan, Proposal, Staged};
+use dynamo_types::wire::replication::{ReplicationReport, StagedReplicas};
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::wire::{Plane, decode, encode};
 use tempfile::TempDir;
 
 use crate::app::App;
@@ -318,7 +318,7 @@ impl Fake {
         self.view.version += 1;
         let version = self.view.version;
         Ok(match command {
-            Command::Stage(shared::wire::replication::PlanQuery { changes, replicas, .. }) => {
+            Command::Stage(dynamo_types::wire::replication::PlanQuery { changes, replicas, .. }) => {
                 let author = Author { name: "alice".into(), serial: "5e".into() };
                 let first = self.view.version * 10;
                 let staged = changes.into_iter().zip(first..).map(|(change, number)| Staged {

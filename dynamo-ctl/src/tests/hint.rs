@@ -1,10 +1,10 @@
 //! Hint commands against a fake cluster, in which node-1 and node-2 hold hints for node-3, which is down.
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::hint::{HintDrop, HintsKept, HintsView};
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::hint::{HintDrop, HintsKept, HintsView};
+use dynamo_types::wire::status::Liveness;
 
 use crate::schema::sample;
 use crate::tests::fake::FakeCluster;

@@ -14,11 +14,11 @@ mod watch;
 use std::ffi::OsString;
 use std::time::Instant;
 
-use shared::error::Failure;
-use shared::wire::admin::Commit;
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::{Blocker, Change};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::{Blocker, Change};
 
 use self::fake::FakeCluster;
 use crate::rewrite_help;

@@ -3,19 +3,19 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-use shared::context::Context;
-use shared::error::Failure;
-use shared::id::{BucketId, NodeId};
-use shared::key::{Key, Value};
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::token::PartitionId;
-use shared::wire::client::{ClockEntry, Got, Sibling, Written};
-use shared::wire::conflict::Circumstances;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue, RepairStatus, Scope, Task};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::settings::BucketConfig;
+use dynamo_types::context::Context;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::client::{ClockEntry, Got, Sibling, Written};
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue, RepairStatus, Scope, Task};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::settings::BucketConfig;
 
 use crate::schema::sample;
 use crate::tests::fake::FakeCluster;

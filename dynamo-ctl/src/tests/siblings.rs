@@ -1,11 +1,11 @@
 //! Test fixtures: a key with siblings, and its conflict index entry.
 
-use shared::context::Context;
-use shared::id::NodeId;
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::wire::client::{ClockEntry, Got, Sibling};
-use shared::wire::conflict::{Cause, Circumstances};
+use dynamo_types::context::Context;
+use dynamo_types::id::NodeId;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{ClockEntry, Got, Sibling};
+use dynamo_types::wire::conflict::{Cause, Circumstances};
 
 use crate::schema::conflict::ConflictForm;
 use crate::schema::sample::NOON_MS;

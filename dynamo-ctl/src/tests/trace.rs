@@ -1,9 +1,9 @@
 //! `trace` against a fake cluster.
 
-use shared::error::Failure;
-use shared::key::Value;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::trace::{Trace, Traced};
+use dynamo_types::error::Failure;
+use dynamo_types::key::Value;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::trace::{Trace, Traced};
 
 use crate::schema::trace::tests::read;
 use crate::tests::fake::FakeCluster;

@@ -1,6 +1,6 @@
 //! `--watch`, `--until`, filters and columns against a fake cluster.
 
-use shared::wire::operation::OperationState;
+use dynamo_types::wire::operation::OperationState;
 
 use crate::schema::sample;
 use crate::tests::fake::{FakeCluster, Step};

@@ -85,7 +85,7 @@ async fn a_client_survives_a_dead_first_owner_and_writes_nothing_without_a_major
     assert_eq!(create().await.unwrap(), Conditional::NotMet(first));
 
     let map = client.map();
-    let owners = map.owners_of(shared::token::Token::of(map.bucket_named(&bucket).unwrap().0, &key));
+    let owners = map.owners_of(dynamo_types::token::Token::of(map.bucket_named(&bucket).unwrap().0, &key));
     let owner = |rank: usize| map.name_of(owners[rank])["node-".len()..].parse().unwrap();
     // An update within 20 ms of the last one is sent without a probe.
     let pause = || tokio::time::sleep(Duration::from_millis(50));

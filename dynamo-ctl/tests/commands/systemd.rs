@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, await_until};
 use dynamo_transport::{Authority, Subject, Window};
-use shared::id::{ClusterId, NodeId};
+use dynamo_types::id::{ClusterId, NodeId};
 
 /// The text of a systemd unit.
 struct Unit(&'static str);

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use dynamo_client::{Client, GetOptions, Key, Name, Observer, Profiles};
 use dynamo_testkit::{Cluster, Lab, await_until, wait::TIMEOUT};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::Token;
+use dynamo_types::wire::telemetry::{Resolution, Since, Start};
 use serde_json::Value;
-use shared::map::ClusterMap;
-use shared::token::Token;
-use shared::wire::telemetry::{Resolution, Since, Start};
 use tokio::runtime::Runtime;
 
 struct Fixture {

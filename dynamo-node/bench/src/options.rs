@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::builder::RangedI64ValueParser;
 use clap::{Args, ValueEnum};
-use shared::quantity;
+use dynamo_types::quantity;
 use tempfile::TempDir;
 
 use crate::workload::{Cell, Workload};

@@ -11,9 +11,9 @@ mod fixture;
 
 use dynamo_core::config::Config;
 use dynamo_core::interface::message::{AntiEntropyMessage, Body};
-use shared::quorum::Quorum;
-use shared::wire::control::Command;
-use shared::wire::repair::Scope;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::repair::Scope;
 
 use fixture::Fixture;
 use fixture::records::record_of;
@@ -57,7 +57,7 @@ fn report(fixture: &mut Fixture, partitions: u32, what: &str) {
     for envelope in &fixture.delivered {
         let Body::AntiEntropy(message) = &envelope.body else { continue };
         messages += 1;
-        bytes += shared::wire::encode(envelope).len();
+        bytes += dynamo_types::wire::encode(envelope).len();
         match message {
             AntiEntropyMessage::Roots { roots, .. } => sums += roots.len(),
             AntiEntropyMessage::Sums { sums: message, .. } => sums += message.len(),

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use dynamo_core::ring::placement::{Candidate, place};
-use shared::balance::{FULL_EFFORT, Input, Measure, Node, NodeLoad, balance};
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::token::{Partitions, Token};
-use shared::wire::balance::PartitionLoad;
+use dynamo_types::balance::{FULL_EFFORT, Input, Measure, Node, NodeLoad, balance};
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::token::{Partitions, Token};
+use dynamo_types::wire::balance::PartitionLoad;
 
 fn main() {
     for (nodes, partitions) in [(5, 1_024), (100, 4_096), (1_000, 65_536)] {

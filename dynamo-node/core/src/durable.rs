@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use dynamo_types::id::{Boot, ClusterId, Name, NodeId};
+use dynamo_types::wire::cluster::Program;
 use serde::{Deserialize, Serialize};
-use shared::id::{Boot, ClusterId, Name, NodeId};
-use shared::wire::cluster::Program;
 
 use crate::metadata::ClusterMetadata;
 use crate::metadata::consensus::Vote;

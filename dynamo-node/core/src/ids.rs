@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use dynamo_types::token::Token;
 use serde::{Deserialize, Serialize};
-use shared::token::Token;
 
 /// How many shards a node has: from 1 to 8, since the smallest ring has eight partitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 //! Progress is not persisted: if any bucket was ever deleted, each restart makes one pass. It includes old
 //! copies of moved partitions, which may move back, but not the quarantine. `hint/handoff` drops the hints.
 
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use crate::context::Context;
 use crate::interface::pending::{Pending, RetireStep};

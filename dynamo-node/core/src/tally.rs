@@ -1,6 +1,6 @@
 //! Counts responses towards a quorum, which is reached, still possible or impossible.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 use smallvec::SmallVec;
 
 use crate::collections::small::{NodeMap, NodeSet};

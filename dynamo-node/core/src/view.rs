@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::PartitionId;
-use shared::wire::client::ClockEntry;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::client::ClockEntry;
 
 use crate::interface::message::ReadValidity;
 use crate::metadata::consensus::Base;

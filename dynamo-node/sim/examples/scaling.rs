@@ -11,7 +11,7 @@ use std::rc::Rc;
 use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
-use shared::wire::plan::Change;
+use dynamo_types::wire::plan::Change;
 
 const PARTITIONS: u32 = 4_096;
 const PUTS: usize = 500;

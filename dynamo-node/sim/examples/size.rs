@@ -28,13 +28,13 @@ use dynamo_core::store::{MemoryStore, Outcome, StoreOp, answer};
 use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_sim::rng::Rng;
 use dynamo_sim::setup::Setup;
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::token::Partitions;
-use shared::wire;
-use shared::wire::cluster::Program;
-use shared::wire::control::Query;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::token::Partitions;
+use dynamo_types::wire;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
 
 /// The length of the idle measurement, and of the warm-up before it.
 const IDLE_US: u64 = 5_000_000;
@@ -227,7 +227,7 @@ impl Simulation {
             match effect {
                 Effect::Send(envelope) => self.send(envelope),
                 Effect::Store(ticket, StoreOp::Keep(_)) => {
-                    let persisted = Input::Synced(ticket, shared::level::Durability::Synced);
+                    let persisted = Input::Synced(ticket, dynamo_types::level::Durability::Synced);
                     self.schedule_event(1_000, position, persisted);
                 }
                 Effect::Store(ticket, StoreOp::Query(query)) => {

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use shared::context::Context;
-use shared::level::Durability;
+use dynamo_types::context::Context;
+use dynamo_types::level::Durability;
 
 use crate::history::WriteId;
 use crate::world::World;

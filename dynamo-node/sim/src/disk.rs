@@ -16,9 +16,9 @@ use dynamo_core::store::{
     StoreView, Sweep, Ticket, answer, quarantine, raise, run, sweep,
 };
 use dynamo_core::time::Timestamp;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
 
 use crate::mutant::{self, Mutant};
 use crate::rng::Rng;

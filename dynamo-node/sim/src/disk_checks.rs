@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Garbage, Record};
-use shared::id::{Name, RequestId};
+use dynamo_types::id::{Name, RequestId};
 
 use crate::machine::Machine;
 use crate::world::World;

@@ -8,8 +8,8 @@ use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
 use dynamo_core::store::{StoreQuery, Ticket};
-use shared::token::PartitionId;
-use shared::wire::Protocol;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::Protocol;
 
 use crate::links::Pair;
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use dynamo_core::version::Dot;
-use shared::id::{BucketId, RequestId};
-use shared::key::Key;
-use shared::level::Durability;
+use dynamo_types::id::{BucketId, RequestId};
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
 
 /// An index into `History::writes`, in start order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

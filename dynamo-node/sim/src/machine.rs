@@ -8,8 +8,8 @@ use dynamo_core::metadata::VersionId;
 use dynamo_core::node::Node;
 use dynamo_core::ring::Ring;
 use dynamo_core::time::Now;
-use shared::id::{Boot, ClusterId, Name, NodeId};
-use shared::wire::cluster::Program;
+use dynamo_types::id::{Boot, ClusterId, Name, NodeId};
+use dynamo_types::wire::cluster::Program;
 
 use crate::clock::Clock;
 use crate::disk::{Backup, Disk};

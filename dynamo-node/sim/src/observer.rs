@@ -8,7 +8,7 @@ use dynamo_core::interface::message::{AntiEntropyMessage, Body, Envelope, Held, 
 use dynamo_core::metadata::consensus::Consensus;
 use dynamo_core::store::{HintBody, OpKind, RowOp, Ticket, WriteResult};
 use dynamo_core::version::Dot;
-use shared::id::{NodeId, RequestId};
+use dynamo_types::id::{NodeId, RequestId};
 
 use crate::coverage::Coverage;
 

@@ -8,8 +8,8 @@ use dynamo_core::metadata::{ClusterMetadata, VersionId};
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::version::{Dot, VectorClock};
-use shared::id::{NodeId, OperationId};
-use shared::token::PartitionId;
+use dynamo_types::id::{NodeId, OperationId};
+use dynamo_types::token::PartitionId;
 
 /// A version of the cluster metadata.
 #[derive(Debug, Clone, Copy)]

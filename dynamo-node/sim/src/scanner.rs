@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
-use shared::id::RequestId;
-use shared::key::{Key, Value};
-use shared::token::Token;
-use shared::wire::rpc::{Answer, Request, Response, Verb};
-use shared::wire::scan::{RecordPage, RecordScan, Scan, ScanPage};
+use dynamo_types::id::RequestId;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::wire::scan::{RecordPage, RecordScan, Scan, ScanPage};
 
 use crate::clock::EPOCH_MS;
 use crate::commands::any_member;

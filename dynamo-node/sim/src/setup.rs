@@ -8,14 +8,14 @@ use dynamo_core::metadata::{ClusterMetadata, ClusterState, InitialState, Member,
 use dynamo_core::ring::placement::Candidate;
 use dynamo_core::ring::sites::Sites;
 use dynamo_core::version::context::Secret;
-use shared::id::{BucketId, ClusterId};
-use shared::level::Durability;
-use shared::map::{Bucket, ConflictPolicy};
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::Feature;
-use shared::wire::Protocol;
-use shared::wire::settings::BucketConfig;
+use dynamo_types::id::{BucketId, ClusterId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ConflictPolicy};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::settings::BucketConfig;
 
 use crate::administrators::Tuning;
 use crate::machine::name;

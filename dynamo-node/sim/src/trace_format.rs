@@ -32,7 +32,7 @@ pub(crate) fn of_effect(effect: &Effect) -> String {
     }
 }
 
-fn of_envelope(way: &str, other: shared::id::NodeId, envelope: &Envelope) -> String {
+fn of_envelope(way: &str, other: dynamo_types::id::NodeId, envelope: &Envelope) -> String {
     let other = other.0 >> 48;
     match &envelope.body {
         Body::AntiEntropy(AntiEntropyMessage::Sums { op, partition, under, .. }) => {

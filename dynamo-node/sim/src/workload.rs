@@ -11,15 +11,15 @@ use dynamo_core::interface::input::Input;
 use dynamo_core::record::row::Row;
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::{Actor, Dot, context};
-use shared::context::Context;
-use shared::error::{Failure, Outcome};
-use shared::id::RequestId;
-use shared::key::{Key, Value};
-use shared::level::Durability;
-use shared::sent_once::SentOnce;
-use shared::token::Token;
-use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::context::Context;
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::RequestId;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::level::Durability;
+use dynamo_types::sent_once::SentOnce;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
 
 use crate::administrators::Tuning;
 use crate::client_workload::{ClientAction, ClientWorkload, Job, SavedContext, SavedContexts};
@@ -466,7 +466,7 @@ impl Workload {
 
     /// Maps siblings to writes. A tombstone has no value, so its dot identifies it.
     fn siblings(&self, world: &World, got: &Got) -> Vec<SeenSibling> {
-        let seen = |sibling: &shared::wire::client::Sibling| {
+        let seen = |sibling: &dynamo_types::wire::client::Sibling| {
             let dot = Dot { actor: Actor(sibling.dot.actor), counter: sibling.dot.counter };
             let by_dot = || {
                 let request = world.observer.minted.get(&dot)?;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 use super::{Event, Refusal, events};
 

@@ -1,8 +1,8 @@
 //! Records mass deletions of keys or siblings. Unlike admin requests, they proceed if the log cannot be written: they free a full disk.
 
+use dynamo_types::id::Name;
+use dynamo_types::wire::audit::{AuditKind, BulkResolve, MassDeletion};
 use serde_json::json;
-use shared::id::Name;
-use shared::wire::audit::{AuditKind, BulkResolve, MassDeletion};
 
 use super::events::{of_caller, truncated};
 use super::writer::{COALESCED, Job};

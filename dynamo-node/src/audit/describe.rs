@@ -1,14 +1,14 @@
 //! Describes admin requests for the audit log, as text and as JSON. Ids are strings in JSON.
 
 use dynamo_core::metadata::ClusterState;
+use dynamo_types::id::Name;
+use dynamo_types::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::options::TokenOptions;
+use dynamo_types::wire::repair::Scope;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::settings::{BucketConfigPatch, ClusterConfig};
 use serde_json::{Map, Value, json};
-use shared::id::Name;
-use shared::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};
-use shared::wire::control::Command;
-use shared::wire::options::TokenOptions;
-use shared::wire::repair::Scope;
-use shared::wire::replication::PlanQuery;
-use shared::wire::settings::{BucketConfigPatch, ClusterConfig};
 
 /// One line of text, and JSON.
 type Description = (String, Value);
@@ -257,11 +257,11 @@ fn with(mut object: Value, name: &str, value: Option<Value>) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::{BucketId, NodeId, OperationId, PlanId};
-    use shared::key::Key;
-    use shared::token::PartitionId;
-    use shared::wire::background::BackgroundSettings;
-    use shared::wire::plan::Change;
+    use dynamo_types::id::{BucketId, NodeId, OperationId, PlanId};
+    use dynamo_types::key::Key;
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::background::BackgroundSettings;
+    use dynamo_types::wire::plan::Change;
 
     use super::*;
 

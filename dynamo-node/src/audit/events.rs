@@ -2,10 +2,10 @@
 
 use dynamo_core::interface::effect::FinalOutcome;
 use dynamo_core::metadata::ClusterState;
-use shared::id::{Boot, Name};
-use shared::wire::admin::{AdminResult, Done};
-use shared::wire::audit::AuditKind;
-use shared::wire::control::Command;
+use dynamo_types::id::{Boot, Name};
+use dynamo_types::wire::admin::{AdminResult, Done};
+use dynamo_types::wire::audit::AuditKind;
+use dynamo_types::wire::control::Command;
 
 use super::{Caller, Event, PendingEntry, Refusal, describe};
 

@@ -14,7 +14,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use dynamo_transport::files::take_place;
-use shared::wire::audit::Chain;
+use dynamo_types::wire::audit::Chain;
 
 /// The rotation size. It holds tens of thousands of lines, which are quick to verify at startup.
 pub(super) const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::sync::Arc;
 
-use shared::wire::audit::{AuditEntry, Chain};
+use dynamo_types::wire::audit::{AuditEntry, Chain};
 
 use super::files::{ActiveFile, Files};
 use super::{Event, events};

@@ -34,10 +34,10 @@ use std::thread::JoinHandle;
 use dynamo_core::interface::effect::FinalOutcome;
 use dynamo_core::metadata::ClusterState;
 use dynamo_transport::{Connection, Identity};
-use shared::id::Boot;
-use shared::wire::admin::AdminResult;
-use shared::wire::audit::{AuditEvent, AuditKind, AuditLine};
-use shared::wire::control::Command;
+use dynamo_types::id::Boot;
+use dynamo_types::wire::admin::AdminResult;
+use dynamo_types::wire::audit::{AuditEvent, AuditKind, AuditLine};
+use dynamo_types::wire::control::Command;
 use tokio::sync::oneshot;
 
 use crate::diagnostics::failed_tasks::Failing;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use shared::wire::audit::{AuditLine, sequence_of};
+use dynamo_types::wire::audit::{AuditLine, sequence_of};
 
 use super::files::{Files, lines_of, read_end};
 

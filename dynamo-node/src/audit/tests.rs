@@ -5,9 +5,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::sync::mpsc::channel;
 
-use shared::error::Failure;
-use shared::wire::admin::Done;
-use shared::wire::audit::{AuditEntry, AuditKind, Chain};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::audit::{AuditEntry, AuditKind, Chain};
 use tempfile::TempDir;
 
 use super::*;

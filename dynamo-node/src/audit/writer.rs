@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Instant;
 
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 use super::coalesce::Coalescer;
 use super::log::Log;

@@ -17,8 +17,8 @@ use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::files;
+use dynamo_types::id::Name;
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
 use toml::de::DeTable;
 
 pub(crate) use self::sizing::DEV_MARKER;

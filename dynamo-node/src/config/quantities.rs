@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use shared::quantity;
+use dynamo_types::quantity;
 use toml::de::{DeTable, DeValue};
 
 use super::error::{ConfigError, Document};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use dynamo_types::wire::node::Setting;
 use serde_json::Value;
-use shared::wire::node::Setting;
 
 use super::{Config, MINIMAL};
 

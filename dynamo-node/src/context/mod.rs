@@ -12,11 +12,11 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use dynamo_core::metadata::ClusterMetadata;
 use dynamo_transport::{Connection, Incoming, Responder};
-use shared::error::{ErrorCode, Failure};
-use shared::id::{Name, NodeId};
-use shared::wire::NotAMessage;
-use shared::wire::checkup::StartCheck;
-use shared::wire::node::ConfigurationReport;
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::NotAMessage;
+use dynamo_types::wire::checkup::StartCheck;
+use dynamo_types::wire::node::ConfigurationReport;
 use tokio::sync::{Mutex, watch};
 
 use self::inbox::Dispatcher;

@@ -96,8 +96,8 @@ mod tests {
     use std::cell::RefCell;
 
     use dynamo_core::store::{Ticket, TokenRange};
-    use shared::level::Durability;
-    use shared::token::Token;
+    use dynamo_types::level::Durability;
+    use dynamo_types::token::Token;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use dynamo_transport::{Credentials, NewKey, ServerCertificate};
-use shared::wire::node::{NodeReport, RenewalRequest, ValidityPeriod};
+use dynamo_types::wire::node::{NodeReport, RenewalRequest, ValidityPeriod};
 
 #[derive(Debug, Default)]
 pub(crate) struct TlsState(Mutex<State>);

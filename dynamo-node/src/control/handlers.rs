@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use dynamo_transport::Connection;
-use shared::error::Failure;
-use shared::id::Name;
-use shared::wire::audit::AuditLine;
-use shared::wire::balance::LoadReport;
-use shared::wire::control::{Query, QueryResult, Report};
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::wire::audit::AuditLine;
+use dynamo_types::wire::balance::LoadReport;
+use dynamo_types::wire::control::{Query, QueryResult, Report};
 use tokio::task::spawn_blocking;
 
 use super::{PendingCommand, Turn};

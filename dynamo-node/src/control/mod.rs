@@ -14,13 +14,13 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::interface::effect::Reply;
 use dynamo_transport::{Connection, Responder};
-use shared::compat::{decode_command, decode_query};
-use shared::error::Failure;
-use shared::wire::Plane;
-use shared::wire::admin::{AdminResult, Done};
-use shared::wire::control::{Command, Query};
-use shared::wire::node::NodeReport;
-use shared::wire::plan::Author;
+use dynamo_types::compat::{decode_command, decode_query};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::admin::{AdminResult, Done};
+use dynamo_types::wire::control::{Command, Query};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::plan::Author;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::audit::{Caller, PendingEntry, command_text};

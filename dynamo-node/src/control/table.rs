@@ -3,8 +3,8 @@
 //! Every denial is audited. A request that is not listed goes to the core, and is denied to clients.
 
 use dynamo_transport::Role;
-use shared::error::Failure;
-use shared::wire::control::{Command, Query};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::control::{Command, Query};
 
 /// The roles that may send a query. The text names the action in a denial.
 #[derive(Clone, Copy)]

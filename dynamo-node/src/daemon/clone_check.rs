@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::Endpoint;
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 use tokio::time::timeout;
 
 use crate::peers::seeds::{identify, is_local};
@@ -42,7 +42,7 @@ mod tests {
     use std::net::Ipv4Addr;
 
     use dynamo_transport::{Authority, Clock, Credentials, Settings, Subject, Window};
-    use shared::id::ClusterId;
+    use dynamo_types::id::ClusterId;
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use dynamo_transport::{CredentialsError, Identity, LinkError};
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 use crate::config::Advertise;
 use crate::daemon::fatal::{Exit, FatalError};

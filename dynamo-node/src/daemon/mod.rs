@@ -40,8 +40,8 @@ use dynamo_core::interface::effect::Effects;
 use dynamo_core::node::Node;
 use dynamo_core::time::Instant;
 use dynamo_transport::{Clock, Credentials, Endpoint, Identity, LinkError, Role, Settings};
-use shared::id::NodeId;
-use shared::wire::cluster::Program;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Program;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -396,7 +396,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 #[cfg(test)]
 mod tests {
     use dynamo_transport::{Authority, Subject, Window};
-    use shared::id::ClusterId;
+    use dynamo_types::id::ClusterId;
 
     use super::*;
     use crate::daemon::fatal::FatalError;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use dynamo_core::metadata::ClusterMetadata;
 use dynamo_transport::files;
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 use tokio::sync::watch;
 
 use super::blocking;

@@ -8,11 +8,11 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use dynamo_transport::{Credentials, LinkError};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::checkup::StartCheck;
+use dynamo_types::wire::node::{ConfigurationReport, Setting};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
-use shared::id::NodeId;
-use shared::wire::checkup::StartCheck;
-use shared::wire::node::{ConfigurationReport, Setting};
 
 use crate::audit;
 use crate::config::Config;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::wire::node::{ConfigurationReport, Reload};
+use dynamo_types::wire::node::{ConfigurationReport, Reload};
 
 use crate::config::Config;
 use crate::context::ServerContext;

@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use shared::wire::checkup::StartFailure;
+use dynamo_types::wire::checkup::StartFailure;
 
 const MIB: u64 = 1 << 20;
 

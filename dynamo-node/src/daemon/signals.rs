@@ -6,8 +6,8 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use shared::error::Failure;
-use shared::wire::control::Command;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::control::Command;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 

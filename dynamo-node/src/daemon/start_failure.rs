@@ -7,13 +7,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::{Endpoint, Settings};
+use dynamo_types::compat::encode_query;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::checkup::StartFailure;
+use dynamo_types::wire::control::Query;
 use futures_util::StreamExt;
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;
-use shared::compat::encode_query;
-use shared::wire::Plane;
-use shared::wire::checkup::StartFailure;
-use shared::wire::control::Query;
 use tokio::net::lookup_host;
 use tokio::runtime::Builder;
 use tokio::time::{Instant, timeout, timeout_at};

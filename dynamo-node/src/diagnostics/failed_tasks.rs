@@ -7,7 +7,7 @@ use std::fmt::Display;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use shared::wire::node::FailingOperation;
+use dynamo_types::wire::node::FailingOperation;
 
 use crate::clocks::wall;
 use crate::diagnostics::warnings::HAS_FINDING;

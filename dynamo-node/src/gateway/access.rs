@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::metadata::ClusterState;
 use dynamo_transport::Identity;
-use shared::error::{ErrorCode, Failure};
-use shared::id::Name;
-use shared::wire::Plane;
-use shared::wire::access::{Grant, SecretHash};
-use shared::wire::clients::Credential;
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::id::Name;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::access::{Grant, SecretHash};
+use dynamo_types::wire::clients::Credential;
 
 use super::backend::{Backend, now_ms};
 use crate::audit;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use dynamo_types::id::Name;
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
 
 /// Ports for applications: HTTP and the Redis protocol. See `dynamo-applications`(7).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +103,10 @@ impl GatewayConfig {
             vec![("the HTTP port", port(self.http_listen)), ("the Redis port", port(self.redis_listen))];
         if self.redis_listen.is_some() {
             services.extend([
-                (shared::redis::DATABASES_SERVICE, shared::redis::describe_databases(&self.databases)),
+                (
+                    dynamo_types::redis::DATABASES_SERVICE,
+                    dynamo_types::redis::describe_databases(&self.databases),
+                ),
                 ("gateway.multi_key_transactions", self.multi_key_transactions.to_string()),
             ]);
         }

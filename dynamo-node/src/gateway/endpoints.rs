@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use dynamo_core::metadata::{Member, Status};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::node::{ConfigurationReport, NodeReport};
+use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
-use shared::id::NodeId;
-use shared::wire::control::Query;
-use shared::wire::node::{ConfigurationReport, NodeReport};
-use shared::wire::status::Liveness;
 use tokio::sync::Mutex;
 
 use crate::context::ServerContext;
@@ -118,7 +118,7 @@ fn endpoint(
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::node::Setting;
+    use dynamo_types::wire::node::Setting;
 
     use super::*;
 

@@ -12,10 +12,10 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use dynamo_transport::Identity;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::wire::clients::{Credential, Port};
 use futures_util::FutureExt;
 use rustix::io::Errno;
-use shared::error::ErrorCode;
-use shared::wire::clients::{Credential, Port};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;

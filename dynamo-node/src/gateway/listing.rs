@@ -1,11 +1,11 @@
 //! Walks the keys of a bucket in ring order, one page of a quorum scan at a time. A walk can resume at any node.
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::Scan;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::Scan;
 
 use super::backend::{Backend, unexpected_response};
 

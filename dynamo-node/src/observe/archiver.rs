@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::sync::mpsc::{self, Sender};
 
-use shared::wire::background::BackgroundStatus;
-use shared::wire::node::NodeReport;
-use shared::wire::usage::UsageReport;
+use dynamo_types::wire::background::BackgroundStatus;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::usage::UsageReport;
 
 use super::telemetry::Archive;
 use super::telemetry::conditional::{self, Conditional};

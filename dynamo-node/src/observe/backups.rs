@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use dynamo_transport::files::{self, Writers};
-use shared::error::Failure;
-use shared::wire::node::BackupRecord;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::node::BackupRecord;
 
 use crate::audit::{Auditor, Caller};
 

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::interface::effect::{Departure, Service};
 use dynamo_core::metadata::{ClusterState, Member, Status};
-use shared::id::NodeId;
-use shared::wire::node::NodeReport;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::NodeReport;
 use tokio::sync::watch;
 
 /// A node whose runtime has not taken a turn for this long is considered hung.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use shared::wire::background::{BackgroundStatus, Job};
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::usage::{BucketUsage, UsageReport};
+use dynamo_types::wire::background::{BackgroundStatus, Job};
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::usage::{BucketUsage, UsageReport};
 
 use super::{backups, process};
 use crate::observe::prometheus::{Page, seconds};
@@ -139,7 +139,7 @@ pub(super) fn buckets(page: &mut Page, report: &UsageReport) {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
 

@@ -7,9 +7,9 @@ use std::path::Path;
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Instant;
 
+use dynamo_types::wire::node::{NodeReport, ProcessUsage};
 use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
-use shared::wire::node::{NodeReport, ProcessUsage};
 
 const DESCRIPTORS: &str = "/proc/self/fd";
 

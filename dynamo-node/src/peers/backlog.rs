@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use dynamo_core::interface::message::Backlog;
 use dynamo_transport::QueueDelay;
-use shared::wire::node::SendQueue;
+use dynamo_types::wire::node::SendQueue;
 
 const WINDOW_SECONDS: usize = 30;
 const DELAY_SECONDS: usize = 5;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use dynamo_transport::{Connection, Endpoint, LinkError};
-use shared::id::NodeId;
-use shared::wire::Plane;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::Plane;
 use tokio::sync::{Notify, watch};
 
 use crate::context::ServerContext;

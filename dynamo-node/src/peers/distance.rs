@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use dynamo_transport::Endpoint;
-use shared::wire::rpc::FAR_RTT_US;
+use dynamo_types::wire::rpc::FAR_RTT_US;
 use tokio::task::JoinSet;
 
 const FAR: Duration = Duration::from_micros(FAR_RTT_US);

@@ -25,11 +25,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use dynamo_core::interface::message::{Backlog, Envelope};
 use dynamo_transport::{Connection, Endpoint};
-use shared::id::{Boot, NodeId};
-use shared::wire::Feature;
-use shared::wire::node::PeerLink;
-use shared::wire::rpc::FAR_RTT_US;
-use shared::wire::status::Liveness;
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::rpc::FAR_RTT_US;
+use dynamo_types::wire::status::Liveness;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 

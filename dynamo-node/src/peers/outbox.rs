@@ -6,9 +6,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use dynamo_core::interface::message::{Body, Envelope, expiry_ms};
 use dynamo_transport::{Connection, Urgency};
-use shared::id::NodeId;
-use shared::wire::frame::Traffic;
-use shared::wire::protocol::encode_for;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::frame::Traffic;
+use dynamo_types::wire::protocol::encode_for;
 
 use super::Peers;
 use crate::server::frame::Bundles;

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use dynamo_transport::Endpoint;
 use dynamo_transport::connection::PathStats;
+use dynamo_types::wire::node::{PacketLoss, PeerLink, Probe};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use shared::wire::node::{PacketLoss, PeerLink, Probe};
 use tokio::task::JoinSet;
 
 const WINDOW_SECONDS: usize = 30;
@@ -119,7 +119,7 @@ async fn is_echoed(endpoint: &Endpoint, address: SocketAddr, bytes: usize) -> bo
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
 

@@ -8,8 +8,8 @@ use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use dynamo_transport::{Endpoint, LinkError};
-use shared::id::NodeId;
-use shared::wire::Plane;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::Plane;
 use tokio::net::lookup_host;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;

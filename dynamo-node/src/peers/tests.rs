@@ -3,8 +3,8 @@
 use dynamo_core::ids::{OpId, ShardCount};
 use dynamo_core::interface::message::Body;
 use dynamo_transport::{Authority, Clock, Credentials, Incoming, Settings, Subject, Window};
-use shared::id::ClusterId;
-use shared::wire::{self, Plane};
+use dynamo_types::id::ClusterId;
+use dynamo_types::wire::{self, Plane};
 use tempfile::TempDir;
 
 use super::*;

@@ -1,6 +1,6 @@
 //! Estimates how long a plan takes. The core knows only the transfer limit, and not the size of a record.
 
-use shared::wire::status::StoreStatus;
+use dynamo_types::wire::status::StoreStatus;
 
 /// What one node typically receives at full speed.
 const RECORDS_PER_SECOND: u128 = 25_000;

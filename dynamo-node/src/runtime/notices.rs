@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::interface::effect::{Departure, Notice, Service};
-use shared::wire::status::Liveness;
+use dynamo_types::wire::status::Liveness;
 
 use super::Runtime;
 use crate::diagnostics::warnings::HAS_FINDING;

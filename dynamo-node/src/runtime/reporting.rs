@@ -2,10 +2,10 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use shared::wire::control::Report;
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::plan::Plan;
-use shared::wire::telemetry::StoredRange;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::plan::Plan;
+use dynamo_types::wire::telemetry::StoredRange;
 
 use super::Runtime;
 use super::estimate::receive_ms;

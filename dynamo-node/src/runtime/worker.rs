@@ -10,9 +10,9 @@ use dynamo_core::interface::message::Envelope;
 use dynamo_core::node::Shard;
 use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time::{Instant, Now};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::rpc::Response;
 use foldhash::HashMap;
-use shared::id::{Boot, NodeId};
-use shared::wire::rpc::Response;
 use tokio::sync::RwLock;
 
 use super::Runtime;

@@ -7,8 +7,8 @@ use std::time::Instant;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Intake;
 use dynamo_transport::Responder;
-use shared::key::Value;
-use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
+use dynamo_types::key::Value;
+use dynamo_types::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
 use tokio::sync::oneshot;
 
 use crate::context::ServerContext;

@@ -8,11 +8,11 @@ use std::time::Instant;
 
 use dynamo_core::interface::input::Intake;
 use dynamo_transport::Connection;
-use shared::error::Failure;
-use shared::wire::clients::{Credential, Port};
-use shared::wire::protocol::decode_from;
-use shared::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
-use shared::wire::{Feature, Protocol};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::clients::{Credential, Port};
+use dynamo_types::wire::protocol::decode_from;
+use dynamo_types::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
+use dynamo_types::wire::{Feature, Protocol};
 
 use super::batch;
 use crate::context::ServerContext;

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::metadata::VersionId;
 use dynamo_transport::MessageBatch;
-use shared::id::{Boot, NodeId};
-use shared::wire::protocol::{TooOld, decode_first, encode_onto};
-use shared::wire::{Feature, NotAMessage, Protocol};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::protocol::{TooOld, decode_first, encode_onto};
+use dynamo_types::wire::{Feature, NotAMessage, Protocol};
 
 /// A body may take one byte here and hundreds in memory, so their number is limited as well as their length.
 const BODIES_MAX: usize = 64;
@@ -101,10 +101,10 @@ impl Header {
 mod tests {
     use dynamo_core::ids::OpId;
     use dynamo_transport::QUICK_PAYLOAD_BYTES_MAX;
+    use dynamo_types::wire::frame::FrameDecoder;
+    use dynamo_types::wire::protocol::{decode_from, encode_for};
     use proptest::collection::vec;
     use proptest::prelude::*;
-    use shared::wire::frame::FrameDecoder;
-    use shared::wire::protocol::{decode_from, encode_for};
 
     use super::*;
 
@@ -138,7 +138,7 @@ mod tests {
         fn envelopes_round_trip_and_small_ones_stay_ordered(sent in vec(any_envelope(), 0..150)) {
             let (quick, long) = payloads(Protocol::NEWEST, &sent);
             let heard = quick.iter().chain(&long).flat_map(|payload| read(Protocol::NEWEST, payload));
-            let is_short = |sent: &Envelope| shared::wire::encode(sent).len() <= QUICK_PAYLOAD_BYTES_MAX;
+            let is_short = |sent: &Envelope| dynamo_types::wire::encode(sent).len() <= QUICK_PAYLOAD_BYTES_MAX;
             let (short, long): (Vec<_>, Vec<_>) = sent.into_iter().partition(is_short);
             prop_assert!(heard.map(Result::unwrap).eq(short.into_iter().chain(long)));
         }

@@ -13,7 +13,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming};
-use shared::wire::Plane;
+use dynamo_types::wire::Plane;
 use tokio::task::unconstrained;
 use tokio::time::timeout;
 

@@ -5,7 +5,7 @@
 
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_transport::{Connection, Incoming};
-use shared::id::{Name, NodeId};
+use dynamo_types::id::{Name, NodeId};
 
 use crate::context::ServerContext;
 use crate::context::inbox::NodeEvent;
@@ -105,7 +105,7 @@ fn disconnect(connection: &Connection, server: &ServerContext, reason: &str) {
 #[cfg(test)]
 mod tests {
     use dynamo_core::interface::message::{ActorSummary, Digest, NodeInfo};
-    use shared::id::Boot;
+    use dynamo_types::id::Boot;
 
     use super::*;
 

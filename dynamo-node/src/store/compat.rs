@@ -1,7 +1,7 @@
 //! The numbering of store formats, which follows the protocol.
 
 use dynamo_core::record::Encoded;
-use shared::wire::Protocol;
+use dynamo_types::wire::Protocol;
 
 /// The store format of protocol 1. Each later protocol adds one. `WITNESS` always names this format.
 const FIRST_FORMAT: u16 = 4;

@@ -4,7 +4,7 @@ use dynamo_core::ids::{ShardCount, ShardId};
 use dynamo_core::interface::input::Input;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Outcome, StoreFailure, Ticket};
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 /// The result of an operation, delivered on one of the store's threads.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use shared::id::{ClusterId, NodeId};
-use shared::level::Durability;
+use dynamo_types::id::{ClusterId, NodeId};
+use dynamo_types::level::Durability;
 
 use super::StoreConfig;
 use super::datadir::DataDir;

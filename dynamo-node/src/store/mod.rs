@@ -47,10 +47,10 @@ use dynamo_core::durable::Durable;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Found, StoreOp, StoreQuery, Ticket};
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
-use shared::wire::node::StoreIntegrity;
-use shared::wire::status::StoreStatus;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::node::StoreIntegrity;
+use dynamo_types::wire::status::StoreStatus;
 
 pub use completion::{Complete, Completion};
 pub use config::StoreConfig;
@@ -154,7 +154,7 @@ impl Store {
         }
     }
 
-    /// The objects in each of [`RANGES`](shared::wire::telemetry::RANGES) equal ranges of the ring.
+    /// The objects in each of [`RANGES`](dynamo_types::wire::telemetry::RANGES) equal ranges of the ring.
     pub fn bytes_by_range(&self) -> Vec<RangeSize> {
         self.state.sizes.by_range()
     }
@@ -194,12 +194,12 @@ impl Store {
         &self,
         cluster: &dynamo_core::metadata::ClusterState,
         now_ms: u64,
-    ) -> Vec<shared::wire::node::LargeCollection> {
+    ) -> Vec<dynamo_types::wire::node::LargeCollection> {
         self.state.collections_near_limit(cluster, now_ms)
     }
 
     /// The background work whose last attempt failed.
-    pub(crate) fn failing(&self) -> Vec<shared::wire::node::FailingOperation> {
+    pub(crate) fn failing(&self) -> Vec<dynamo_types::wire::node::FailingOperation> {
         self.state.engine.failing.list()
     }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use dynamo_core::durable::{Durable, Recovery};
 use dynamo_core::store::op::Minters;
-use shared::id::{ClusterId, NodeId};
+use dynamo_types::id::{ClusterId, NodeId};
 
 use super::compaction::maintenance::Maintenance;
 use super::compaction::reclaim::Reclaim;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
-use shared::id::Boot;
+use dynamo_types::id::Boot;
 
 use super::compaction::scheduler::Scheduler;
 use super::completion::{Complete, Completion};

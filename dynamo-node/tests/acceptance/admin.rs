@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use dynamo_client::ClientError;
 use dynamo_testkit::await_until;
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::admin::Done;
-use shared::wire::cluster::{ClusterView, NodeView, Status};
-use shared::wire::control::Command;
-use shared::wire::node::NodeReport;
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, Status};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::status::Liveness;
 
 use crate::dataset::describe_error;
 use crate::fixture::{Fixture, is_caught_up};

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use shared::id::NodeId;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::status::Liveness;
 
 use crate::dataset::Dataset;
 use crate::fixture::Fixture;

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use dynamo_client::{ClientError, GetOptions, PutOptions};
-use shared::context::Context;
-use shared::error::Failure;
-use shared::key::{Key, Value};
-use shared::map::SIBLINGS_MAX;
-use shared::wire::client::Written;
-use shared::wire::conflict::Cause;
-use shared::wire::status::Liveness;
+use dynamo_types::context::Context;
+use dynamo_types::error::Failure;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::map::SIBLINGS_MAX;
+use dynamo_types::wire::client::Written;
+use dynamo_types::wire::conflict::Cause;
+use dynamo_types::wire::status::Liveness;
 
 use crate::fixture::{Fixture, NODES};
 use crate::node_client::values;

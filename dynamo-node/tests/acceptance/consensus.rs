@@ -3,10 +3,10 @@
 use std::fs;
 
 use dynamo_client::ClientError;
-use shared::error::Failure;
-use shared::wire::admin::{Commit, Done};
-use shared::wire::control::Command;
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::{Commit, Done};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::status::Liveness;
 
 use crate::fixture::Fixture;
 

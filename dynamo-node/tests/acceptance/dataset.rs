@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::future::Future;
 
 use dynamo_client::{Client, ClientError, DeleteOptions, GetOptions, PutOptions};
-use shared::error::Failure;
-use shared::id::Name;
-use shared::key::{Key, Value};
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
 use tokio::task::JoinSet;
 
 use crate::node_client::{NodeClient, values};

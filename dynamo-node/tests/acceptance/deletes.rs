@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use dynamo_testkit::await_until;
 use dynamo_testkit::disk::copy_dir;
-use shared::wire::repair::Reaping;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::repair::Reaping;
+use dynamo_types::wire::status::Liveness;
 
 use crate::admin::LONG_TIMEOUT;
 use crate::fixture::{Fixture, NODES};

@@ -1,9 +1,9 @@
 //! Former members restart with their old data.
 
 use dynamo_testkit::await_until;
-use shared::error::Failure;
-use shared::wire::cluster::Status;
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::status::Liveness;
 
 use crate::admin::LONG_TIMEOUT;
 use crate::fixture::Fixture;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{Write, read_to_string};
 use std::net::TcpStream;
 
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 use crate::fixture::{Fixture, NODES};
 

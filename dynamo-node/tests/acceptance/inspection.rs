@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use dynamo_testkit::await_until;
-use shared::key::Key;
-use shared::wire::conflict::{ConflictNote, ConflictsAsked};
-use shared::wire::control::{Query, Report};
-use shared::wire::node::NodeReport;
-use shared::wire::repair::Reaping;
+use dynamo_types::key::Key;
+use dynamo_types::wire::conflict::{ConflictNote, ConflictsAsked};
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::repair::Reaping;
 
 use crate::admin::LONG_TIMEOUT;
 use crate::dataset::Dataset;

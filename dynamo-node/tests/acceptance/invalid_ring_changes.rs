@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use shared::error::Failure;
-use shared::wire::cluster::Status;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
 
 use crate::fixture::Fixture;
 

@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use dynamo_client::{Client, ClientError, UpdateOptions};
 use dynamo_testkit::await_until;
 use dynamo_testkit::wait::TIMEOUT;
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::wire::client::Sibling;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::client::Sibling;
 use tokio::task::JoinSet;
 
 use crate::dataset::{Dataset, describe_error, get, put};

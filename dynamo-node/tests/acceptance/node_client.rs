@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use dynamo_transport::{Connection, Endpoint};
-use shared::error::Failure;
-use shared::id::{BucketId, RequestId};
-use shared::key::{Key, Value};
-use shared::wire;
-use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
-use shared::wire::update::Contents;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, RequestId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire;
+use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::rpc::{Answer, Options, Request, Response, Verb};
+use dynamo_types::wire::update::Contents;
 use tokio::time::Instant;
 
 /// The same as the client's default.

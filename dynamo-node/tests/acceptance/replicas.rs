@@ -1,6 +1,6 @@
 //! The replication factor changes under plain and conditional load.
 
-use shared::quorum::Quorum;
+use dynamo_types::quorum::Quorum;
 
 use crate::admin::CANCELLED;
 use crate::conditional::LINEARIZABLE;

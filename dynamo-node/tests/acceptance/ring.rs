@@ -3,8 +3,8 @@
 use std::fs;
 use std::time::Duration;
 
-use shared::wire::cluster::ClusterView;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::status::Liveness;
 
 use crate::admin::CANCELLED;
 use crate::dataset::Dataset;

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use dynamo_client::{Client, ClientError, DeleteOptions, GetOptions, PutOptions};
 use dynamo_testkit::await_until;
-use shared::context::Context;
-use shared::id::Name;
-use shared::key::{Key, Value};
+use dynamo_types::context::Context;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
 use tokio::task::JoinSet;
 
 use crate::admin::LONG_TIMEOUT;

@@ -3,11 +3,11 @@
 use dynamo_client::{Client, Settings};
 use dynamo_testkit::await_until;
 use dynamo_testkit::wait::TIMEOUT;
-use shared::wire::Protocol;
-use shared::wire::conditional::ConditionalReport;
-use shared::wire::control::Query;
-use shared::wire::node::NodeReport;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::conditional::ConditionalReport;
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::status::Liveness;
 
 use crate::dataset;
 use crate::fixture::Fixture;

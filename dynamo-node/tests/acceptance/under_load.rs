@@ -1,6 +1,6 @@
 //! Nodes are killed and paused under load.
 
-use shared::wire::status::Liveness;
+use dynamo_types::wire::status::Liveness;
 
 use crate::fixture::{Fixture, NODES};
 use crate::load::Load;

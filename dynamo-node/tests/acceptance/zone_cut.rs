@@ -8,8 +8,8 @@ use std::time::Duration;
 use dynamo_client::Client;
 use dynamo_testkit::await_until;
 use dynamo_testkit::wait::TIMEOUT;
-use shared::id::Name;
-use shared::wire::status::Liveness;
+use dynamo_types::id::Name;
+use dynamo_types::wire::status::Liveness;
 use tokio::runtime::Handle;
 
 use crate::dataset::{self, Dataset, describe_error};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use shared::id::{Name, NodeId};
-use shared::wire::status::Liveness;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::status::Liveness;
 
 use crate::fixture::Fixture;
 use crate::ring::check_history;

@@ -1,13 +1,13 @@
 //! The audit log of real nodes: durability before the response, coalesced rejections and access control.
 
 use dynamo_transport::{Endpoint, LinkError, Settings, Subject};
+use dynamo_types::error::Failure;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::admin::AdminResult;
+use dynamo_types::wire::audit::{AuditEntry, AuditKind, Chain};
+use dynamo_types::wire::control::{Command, Query, QueryResult, Report};
 use serde_json::Value;
-use shared::error::Failure;
-use shared::quorum::Quorum;
-use shared::wire::Plane;
-use shared::wire::admin::AdminResult;
-use shared::wire::audit::{AuditEntry, AuditKind, Chain};
-use shared::wire::control::{Command, Query, QueryResult, Report};
 
 use crate::fixture::{Caller, Fixture, credentials, expired_window, name, valid_window};
 

@@ -6,13 +6,13 @@ use std::process::Output;
 
 use bytes::Bytes;
 use dynamo_transport::LinkError;
-use shared::context::Context;
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::key::Value;
-use shared::wire::control::QueryResult;
-use shared::wire::rpc::{Answer, Response, Verb};
-use shared::wire::{self, Plane};
+use dynamo_types::context::Context;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Value;
+use dynamo_types::wire::control::QueryResult;
+use dynamo_types::wire::rpc::{Answer, Response, Verb};
+use dynamo_types::wire::{self, Plane};
 
 use crate::fixture::{Fixture, get, key, node_subject, put};
 use tokio::time::Instant;

@@ -1,17 +1,17 @@
 //! Buckets on real nodes: creation at run time, TTLs, and deletion while a member is down.
 
 use dynamo_transport::Subject;
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::quorum::Quorum;
-use shared::token::PartitionId;
-use shared::wire::Plane;
-use shared::wire::admin::{BucketExpects, Done};
-use shared::wire::client::{Keys, Put};
-use shared::wire::control::Command;
-use shared::wire::node::NodeReport;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::admin::{BucketExpects, Done};
+use dynamo_types::wire::client::{Keys, Put};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use crate::fixture::{Caller, Fixture, name};
 

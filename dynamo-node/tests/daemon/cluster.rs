@@ -1,10 +1,10 @@
 //! Three daemons over real QUIC: bootstrap, replication, hinted handoff and restarts.
 
-use shared::error::Failure;
-use shared::quorum::Quorum;
-use shared::wire::admin::Done;
-use shared::wire::rpc::{Response, Verb};
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::rpc::{Response, Verb};
+use dynamo_types::wire::status::Liveness;
 
 use crate::fixture::{Fixture, put, request};
 
@@ -51,8 +51,12 @@ async fn concurrent_writes_become_siblings() {
     let written = second.put(bucket, "cart", Some("pears"), None).await.unwrap();
     assert_eq!(written.siblings, 2);
     let got = first.get(bucket, "cart").await.unwrap();
-    let mut values: Vec<_> =
-        got.siblings.iter().flat_map(|sibling| &sibling.value).map(shared::key::Value::as_bytes).collect();
+    let mut values: Vec<_> = got
+        .siblings
+        .iter()
+        .flat_map(|sibling| &sibling.value)
+        .map(dynamo_types::key::Value::as_bytes)
+        .collect();
     values.sort_unstable();
     assert_eq!(values, [b"apples".as_slice(), b"pears"]);
 }

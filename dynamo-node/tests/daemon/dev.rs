@@ -10,11 +10,11 @@ use std::process::{Child, ChildStdout, Stdio};
 use dynamo_client::{Client, GetOptions, Observer, Profile, Profiles, PutOptions};
 use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, await_until, is_alive};
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::node::NodeReport;
 use rustix::process::{Pid, Signal, kill_process};
-use shared::id::{Name, NodeId};
-use shared::key::{Key, Value};
-use shared::wire::control::Query;
-use shared::wire::node::NodeReport;
 
 /// A blocking client and observer.
 struct User {

@@ -14,23 +14,23 @@ use dynamo_node::{Config, Daemon, StartError};
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Issued, LinkError, Settings, Subject, Window,
 };
+use dynamo_types::compat::{encode_command, encode_query};
+use dynamo_types::context::Context;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, ClusterId, Name, NodeId, RequestId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::admin::{AdminResult, Init, InitMember};
+use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::control::{self, Query, QueryResult, Report};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::wire::status::Whoami;
+use dynamo_types::wire::{self, Plane};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use shared::compat::{encode_command, encode_query};
-use shared::context::Context;
-use shared::error::Failure;
-use shared::id::{BucketId, ClusterId, Name, NodeId, RequestId};
-use shared::key::{Key, Value};
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::admin::{AdminResult, Init, InitMember};
-use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::control::{self, Query, QueryResult, Report};
-use shared::wire::node::NodeReport;
-use shared::wire::rpc::{Answer, Request, Response, Verb};
-use shared::wire::status::Whoami;
-use shared::wire::{self, Plane};
 use tempfile::TempDir;
 use tokio::time::Instant;
 

@@ -2,11 +2,11 @@
 
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_transport::{Authority, Credentials, Endpoint, LinkError, Settings, Subject};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::wire::control::{Query, QueryResult};
+use dynamo_types::wire::{self, Plane};
 use rustix::process::Signal;
-use shared::error::Failure;
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::wire::control::{Query, QueryResult};
-use shared::wire::{self, Plane};
 
 use crate::fixture::{Fixture, authority, credentials, expired_window, name, node_subject, valid_window};
 

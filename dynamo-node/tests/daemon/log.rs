@@ -5,12 +5,12 @@ use std::io::{BufRead, BufReader, ErrorKind, PipeWriter, Read, Write};
 use std::process::{Command, Stdio};
 
 use dynamo_transport::Subject;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::access::{Grant, SecretHash};
+use dynamo_types::wire::options::TokenOptions;
+use dynamo_types::wire::{Plane, control};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::Signal;
-use shared::quorum::Quorum;
-use shared::wire::access::{Grant, SecretHash};
-use shared::wire::options::TokenOptions;
-use shared::wire::{Plane, control};
 
 use crate::fixture::{Fixture, Process, name};
 

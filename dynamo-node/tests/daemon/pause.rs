@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use dynamo_types::id::RequestId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::rpc::{BatchItem, Response, Stamping, Verb};
 use futures_util::future::join_all;
 use rustix::process::Signal;
-use shared::id::RequestId;
-use shared::quorum::Quorum;
-use shared::wire::rpc::{BatchItem, Response, Stamping, Verb};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::rpc::{Response, Verb};
 use rustix::process::Signal;
-use shared::quorum::Quorum;
-use shared::wire::rpc::{Response, Verb};
 
 use crate::fixture::{Fixture, request};
 use tokio::sync::Mutex;

@@ -1,23 +1,23 @@
 //! Which roles may send each request, in its current form and in those of earlier releases.
 
 use dynamo_transport::{LinkError, Subject};
-use shared::compat::split_query;
-use shared::error::Failure;
-use shared::token::PartitionId;
-use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::audit::{BulkResolve, MassDeletion};
-use shared::wire::checkup::StartFailure;
-use shared::wire::conflict::ConflictsAsked;
-use shared::wire::control::{Command, Query};
-use shared::wire::look::LookResult;
-use shared::wire::node::BackupRecord;
-use shared::wire::plan::Objective;
-use shared::wire::replication::PlanQuery;
-use shared::wire::scan::RecordScan;
-use shared::wire::slowlog::SlowLogQuery;
-use shared::wire::telemetry::{Resolution, Since, Start};
-use shared::wire::usage::LargestKeysQuery;
-use shared::wire::{Plane, Protocol};
+use dynamo_types::compat::split_query;
+use dynamo_types::error::Failure;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::admin::{Admin, AdminResult};
+use dynamo_types::wire::audit::{BulkResolve, MassDeletion};
+use dynamo_types::wire::checkup::StartFailure;
+use dynamo_types::wire::conflict::ConflictsAsked;
+use dynamo_types::wire::control::{Command, Query};
+use dynamo_types::wire::look::LookResult;
+use dynamo_types::wire::node::BackupRecord;
+use dynamo_types::wire::plan::Objective;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::scan::RecordScan;
+use dynamo_types::wire::slowlog::SlowLogQuery;
+use dynamo_types::wire::telemetry::{Resolution, Since, Start};
+use dynamo_types::wire::usage::LargestKeysQuery;
+use dynamo_types::wire::{Plane, Protocol};
 
 use crate::fixture::{Fixture, name, node_subject};
 

@@ -1,7 +1,7 @@
 //! Discovery through seeds, by new nodes and by members whose peers have all moved.
 
-use shared::id::NodeId;
-use shared::quorum::Quorum;
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
 
 use crate::fixture::Fixture;
 

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use dynamo_transport::Subject;
+use dynamo_types::error::Failure;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::{Histogram, Page, Resolution, Sample, Since, Start};
 use rustix::process::Signal;
-use shared::error::Failure;
-use shared::quorum::Quorum;
-use shared::wire::Plane;
-use shared::wire::control::{Query, Report};
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, Since, Start};
 
 use crate::fixture::{Caller, Fixture, TIMEOUT, name};
 use tokio::time::Instant;

@@ -15,7 +15,7 @@
 //! | `host`, `authority` | the recording host and its CA directory; optional |
 //! | `began_ms`, `at_ms` | Unix milliseconds on the recording host; never decreasing |
 //! | `from` | the node's address |
-//! | `reports` | [`Report`](shared::wire::control::Report)s in wire encoding, as base64 |
+//! | `reports` | [`Report`](dynamo_types::wire::control::Report)s in wire encoding, as base64 |
 //! | `scan` | a [`Scan`](super::poller::Scan) for the largest keys, encoded likewise; optional |
 //! | `silent` | replaces `reports` if the request failed: the error text |
 //! | `seen` | only from releases 0.1 to 0.3: one response in their encoding, which precedes any `reports` |
@@ -30,9 +30,9 @@ use std::net::SocketAddr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use dynamo_client::findings::Viewpoint;
+use dynamo_types::wire::protocol::{Protocol, decode_from};
+use dynamo_types::wire::{self, NotAMessage, Plane};
 use serde::{Deserialize, Serialize};
-use shared::wire::protocol::{Protocol, decode_from};
-use shared::wire::{self, NotAMessage, Plane};
 
 use crate::compat::decode_seen;
 use crate::input::poller::Response;
@@ -185,7 +185,7 @@ fn json(line: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::control::Report;
+    use dynamo_types::wire::control::Report;
 
     use super::*;
 

@@ -5,8 +5,8 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::files::TextReader;
+use dynamo_types::wire::Protocol;
 use flate2::bufread::MultiGzDecoder;
-use shared::wire::Protocol;
 
 use crate::input::poller::Response;
 use crate::input::recording::{self, Header, ParseError};

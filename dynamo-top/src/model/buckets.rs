@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
+use dynamo_types::id::BucketId;
+use dynamo_types::wire::usage::{BucketUsage, KeySize};
 use serde::Serialize;
-use shared::id::BucketId;
-use shared::wire::usage::{BucketUsage, KeySize};
 
 use crate::model::latency::share;
 use crate::model::scene::Scene;

@@ -1,7 +1,7 @@
 //! Load and errors by client, summed over all nodes.
 
+use dynamo_types::wire::clients::ClientStats;
 use serde::Serialize;
-use shared::wire::clients::ClientStats;
 
 use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};

@@ -1,8 +1,8 @@
 //! The keys with siblings in all buckets, and the versions of one of them.
 
 use dynamo_client::{Key, Name};
+use dynamo_types::wire::conflict::{Cause, Conflict};
 use serde::Serialize;
-use shared::wire::conflict::{Cause, Conflict};
 
 use crate::input::poller::Version;
 use crate::model::scene::Scene;

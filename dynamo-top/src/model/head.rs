@@ -1,9 +1,9 @@
 //! The header line: a cluster summary and the displayed time.
 
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::service::{Outcomes, PRESENT_SECONDS};
+use dynamo_types::wire::telemetry::StateSample;
 use serde::Serialize;
-use shared::wire::operation::OperationState;
-use shared::wire::service::{Outcomes, PRESENT_SECONDS};
-use shared::wire::telemetry::StateSample;
 
 use crate::model::nodes::Nodes;
 use crate::model::scene::{Scene, per_second};

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use dynamo_client::verdict::Verdict;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::{Histogram, OperationSample};
 use serde::Serialize;
-use shared::id::NodeId;
-use shared::wire::telemetry::{Histogram, OperationSample};
 
 use crate::model::scene::{Scene, per_second};
 use crate::state::history::{Acks, Column};

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
+use dynamo_types::wire::status::{Counters, StoreStatus};
 use serde::Serialize;
-use shared::wire::status::{Counters, StoreStatus};
 
 use crate::model::scene::Scene;
 use crate::state::clock::Mode;

@@ -1,8 +1,8 @@
 //! Response latency for each pair of coordinator and replica.
 
 use dynamo_client::zones::Topology;
+use dynamo_types::id::NodeId;
 use serde::Serialize;
-use shared::id::NodeId;
 
 use crate::model::latency::share;
 use crate::model::nodes::Nodes;

@@ -1,10 +1,10 @@
 //! Ring changes: the staged plan, operations and partition transfers.
 
 use dynamo_client::findings::background::Activity;
+use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::operation::{Operation, OperationState, Transfer, TransferStage};
+use dynamo_types::wire::replication::ReplicasChange;
 use serde::Serialize;
-use shared::wire::background::JobKind;
-use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
-use shared::wire::replication::ReplicasChange;
 
 use crate::model::latency::share;
 use crate::model::scene::Scene;

@@ -1,7 +1,7 @@
 //! The resources of nodes, and their links to each other.
 
+use dynamo_types::wire::node::PeerLink;
 use serde::Serialize;
-use shared::wire::node::PeerLink;
 
 use crate::model::maintenance::natural;
 use crate::model::nodes::Nodes;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use dynamo_client::observe::Source;
 use dynamo_client::verdict::CALM_MS;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::{NodeView, Status};
+use dynamo_types::wire::service::PRESENT_SECONDS;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::Sample;
 use serde::Serialize;
-use shared::id::NodeId;
-use shared::wire::cluster::{NodeView, Status};
-use shared::wire::service::PRESENT_SECONDS;
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::Sample;
 
 use crate::model::latency::share;
 use crate::model::maintenance::natural;

@@ -1,7 +1,7 @@
 //! The partitions, owners and hottest keys of one token range.
 
+use dynamo_types::token::PartitionId;
 use serde::Serialize;
-use shared::token::PartitionId;
 
 use crate::model::ring::{self, HotKey, Mark};
 use crate::model::scene::Scene;

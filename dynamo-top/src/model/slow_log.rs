@@ -1,7 +1,7 @@
 //! The latest slow requests or, while time is frozen, those of the heat map's last column.
 
+use dynamo_types::wire::slowlog::SlowRequest;
 use serde::Serialize;
-use shared::wire::slowlog::SlowRequest;
 
 use crate::model::scene::Scene;
 use crate::state::clock::Mode;

@@ -1,7 +1,7 @@
 //! Whether the requests of the last minute succeeded in time.
 
 use dynamo_client::verdict::{Reason, Verdicts};
-use shared::wire::service::{Outcomes, ServiceReport, TARGET_US, WINDOW_SECONDS};
+use dynamo_types::wire::service::{Outcomes, ServiceReport, TARGET_US, WINDOW_SECONDS};
 
 use crate::model::scene::Scene;
 use crate::stats::digest::Digest;

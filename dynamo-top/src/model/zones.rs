@@ -1,7 +1,7 @@
 //! The zones, and the links between them.
 
 use dynamo_client::zones::{Observation, Topology};
-use shared::wire::cluster::{NodeView, Status};
+use dynamo_types::wire::cluster::{NodeView, Status};
 
 use crate::model::scene::Scene;
 use crate::state::reports::Resources;

@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use dynamo_client::observe::Collector;
-use shared::id::NodeId;
-use shared::wire::cluster::{ClusterView, RingView};
-use shared::wire::control::Report;
-use shared::wire::telemetry::{Page, Resolution, Sample, StateSample};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::{ClusterView, RingView};
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::telemetry::{Page, Resolution, Sample, StateSample};
 
 use crate::input::poller::Response;
 use crate::state::event_log::EventLog;

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use shared::token::Token;
-use shared::wire::conflict::{Conflict, ConflictsPage};
-use shared::wire::telemetry::range_of;
+use dynamo_types::token::Token;
+use dynamo_types::wire::conflict::{Conflict, ConflictsPage};
+use dynamo_types::wire::telemetry::range_of;
 
 /// The number of keys kept, for each node and for the cluster.
 const KEYS_MAX: usize = 500;

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::audit::{AuditEntry, AuditKind, AuditLine};
+use dynamo_types::wire::cluster::ClusterView;
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::{Resolution, StateSample};
 use serde::Serialize;
-use shared::id::{Boot, NodeId};
-use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
-use shared::wire::cluster::ClusterView;
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::{Resolution, StateSample};
 
 /// The capacity of the log. The oldest entries are evicted first.
 const CAPACITY: usize = 1_000;
@@ -241,7 +241,7 @@ pub fn changes(operation: &Operation) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::telemetry::OtherSample;
+    use dynamo_types::wire::telemetry::OtherSample;
 
     use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::wire::service::ServiceReport;
-use shared::wire::telemetry::Resolution;
+use dynamo_types::wire::service::ServiceReport;
+use dynamo_types::wire::telemetry::Resolution;
 
 use crate::stats::op_kind::OpKind;
 

@@ -6,8 +6,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use shared::id::{Boot, NodeId};
-use shared::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange};
 
 use crate::state::conflicts::Siblings;
 use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
@@ -145,8 +145,8 @@ fn signed(number: u64) -> i64 {
 #[cfg(test)]
 mod tests {
     use dynamo_client::observe::Collector;
-    use shared::wire::control::Report;
-    use shared::wire::telemetry::Packed;
+    use dynamo_types::wire::control::Report;
+    use dynamo_types::wire::telemetry::Packed;
 
     use super::*;
     use crate::stats::freshness::Freshness;

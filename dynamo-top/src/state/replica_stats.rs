@@ -4,10 +4,10 @@
 use std::fmt;
 use std::sync::Arc;
 
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::{AnswerSample, PeerSample};
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
-use shared::id::NodeId;
-use shared::wire::telemetry::{AnswerSample, PeerSample};
 
 use crate::stats::buckets::Buckets;
 use crate::stats::counts;
@@ -221,7 +221,7 @@ impl Latencies {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::telemetry::{Histogram, Packed, Sample};
+    use dynamo_types::wire::telemetry::{Histogram, Packed, Sample};
 
     use super::*;
 

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::marker::PhantomData;
 
+use dynamo_types::wire;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use shared::wire;
 
 /// The memory budget, in bytes.
 const BYTES_MAX: usize = 512 * 1024;

@@ -1,6 +1,6 @@
 //! A compact latency histogram with 16 buckets per power of two.
 
-use shared::wire::telemetry::Histogram;
+use dynamo_types::wire::telemetry::Histogram;
 
 use crate::stats::buckets::Buckets;
 use crate::stats::counts::Counts;

@@ -1,7 +1,7 @@
 //! Reads and writes, which are measured separately.
 
+use dynamo_types::wire::telemetry::{OperationSample, Sample};
 use serde::Serialize;
-use shared::wire::telemetry::{OperationSample, Sample};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]

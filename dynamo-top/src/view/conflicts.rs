@@ -1,8 +1,8 @@
 //! Lists the keys with siblings, and the versions of one key with the command that resolves them.
 
+use dynamo_types::wire::conflict::Cause;
 use jiff::tz::TimeZone;
 use ratatui::layout::Rect;
-use shared::wire::conflict::Cause;
 
 use super::canvas::{Canvas, Frame, rows, split};
 use super::findings::wrap_command;

@@ -1,8 +1,8 @@
 //! Draws the coordinator-by-replica latency matrix and the peer status matrix.
 
+use dynamo_types::wire::status::Liveness;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
-use shared::wire::status::Liveness;
 
 use super::canvas::{Canvas, FRAME_ROWS, rows, split};
 use crate::model::matrix::Cell as PairStats;

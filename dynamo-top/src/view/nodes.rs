@@ -1,8 +1,8 @@
 //! Draws the node table and the details of the selected node.
 
+use dynamo_types::wire::service::TARGET_US;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
-use shared::wire::service::TARGET_US;
 
 use super::canvas::{Canvas, FRAME_ROWS, Frame, below, rows, split, split_left};
 use super::help::GLOSSARY;

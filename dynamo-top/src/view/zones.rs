@@ -1,8 +1,8 @@
 //! Shows the zones and the links between them, as a pane and as a section below the nodes.
 
 use dynamo_client::zones::{LinkState, Topology, Zone, ZoneLink};
+use dynamo_types::wire::rpc::FAR_RTT_US;
 use ratatui::layout::Rect;
-use shared::wire::rpc::FAR_RTT_US;
 
 use super::canvas::{Canvas, FRAME_ROWS, Frame, rows};
 use super::listing::{Listing, Row};

@@ -14,22 +14,22 @@ use dynamo_top::tui::keymap::Keymap;
 use dynamo_top::tui::theme::{Depth, Scheme, Theme};
 use dynamo_top::tui::widget::Skin;
 use dynamo_top::view;
-use jiff::tz::TimeZone;
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-use shared::id::{Boot, BucketId, ClusterId, NodeId};
-use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, Member};
-use shared::quorum::Quorum;
-use shared::token::{Partitions, Token};
-use shared::wire::Protocol;
-use shared::wire::cluster::{ClusterView, NodeView, Program, Status, TransferLimits};
-use shared::wire::control::Report;
-use shared::wire::status::{Liveness, StoreStatus};
-use shared::wire::telemetry::{
+use dynamo_types::id::{Boot, BucketId, ClusterId, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ClusterMap, Member};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::{Partitions, Token};
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, Program, Status, TransferLimits};
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::status::{Liveness, StoreStatus};
+use dynamo_types::wire::telemetry::{
     AnswerSample, Histogram, HotKey, OperationSample, OtherSample, Packed, Page, PeerSample, RangeSample,
     Resolution, Sample, StateSample,
 };
+use jiff::tz::TimeZone;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 
 /// 2026-11-23 10:00:00 UTC.
 pub(crate) const START_MS: u64 = 1_795_428_000_000;

@@ -10,8 +10,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use dynamo_testkit::Lab;
 use dynamo_top::tui::terminal::Screen;
 use dynamo_transport::{Authority, Subject, Window};
+use dynamo_types::id::ClusterId;
 use rustix::process::{Signal, kill_process};
-use shared::id::ClusterId;
 use tempfile::TempDir;
 
 use crate::pty::{FRAME_BEGIN, FRAME_END, Pty};

@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use dynamo_client::{Client, DeleteOptions, GetOptions, KeysOptions, Profiles, PutOptions, UpdateOptions};
-use shared::id::Name;
-use shared::key::{Key, Value};
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {

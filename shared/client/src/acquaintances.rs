@@ -8,9 +8,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::files;
+use dynamo_types::id::{ClusterId, Name};
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
-use shared::id::{ClusterId, Name};
 
 /// Maximum number of cached peers to try after the profile's addresses. Only one has to respond.
 const FALLBACK_PEERS_MAX: usize = 8;

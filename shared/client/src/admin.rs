@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::Credentials;
-use shared::error::Failure;
-use shared::wire::Plane;
-use shared::wire::admin::{Done, Init};
-use shared::wire::control::Command;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::admin::{Done, Init};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::channel::{Channel, ChannelError};
 use crate::error::ClientError;

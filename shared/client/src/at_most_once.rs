@@ -7,10 +7,10 @@
 use std::future::pending;
 use std::time::Duration;
 
-use shared::error::Failure;
-use shared::map::ClusterMap;
-use shared::token::Token;
-use shared::wire::rpc::Verb;
+use dynamo_types::error::Failure;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::Verb;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::{Client, call, can_fail_over};

@@ -6,14 +6,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use dynamo_types::error::Outcome;
+use dynamo_types::id::{Name, RequestId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::{Got, Put, Written};
+use dynamo_types::wire::rpc::{
+    Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Options, Origin, Stamping, Verb,
+};
 use futures_util::future::join_all;
-use shared::error::Outcome;
-use shared::id::{Name, RequestId};
-use shared::key::{Key, Value};
-use shared::map::ClusterMap;
-use shared::token::Token;
-use shared::wire::client::{Got, Put, Written};
-use shared::wire::rpc::{Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
 use crate::client::{Client, outcome_unknown, request_id};

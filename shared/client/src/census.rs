@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::{ClusterView, NodeView};
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::operation::Transfer;
+use dynamo_types::wire::repair::RepairStatus;
+use dynamo_types::wire::status::{Liveness, Whoami};
+use dynamo_types::wire::telemetry::{Sample, Since};
 use futures_util::future::join_all;
-use shared::id::NodeId;
-use shared::wire::cluster::{ClusterView, NodeView};
-use shared::wire::control::Query;
-use shared::wire::node::NodeReport;
-use shared::wire::operation::Transfer;
-use shared::wire::repair::RepairStatus;
-use shared::wire::status::{Liveness, Whoami};
-use shared::wire::telemetry::{Sample, Since};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval_at};
 
@@ -163,9 +163,9 @@ impl Observer {
 #[cfg(test)]
 mod tests {
     use dynamo_transport::Subject;
-    use shared::wire::Protocol;
-    use shared::wire::cluster::{Program, Status, TransferLimits};
-    use shared::wire::control::Report;
+    use dynamo_types::wire::Protocol;
+    use dynamo_types::wire::cluster::{Program, Status, TransferLimits};
+    use dynamo_types::wire::control::Report;
 
     use super::*;
     use crate::fixture::{Fixture, test_settings};
@@ -198,7 +198,7 @@ mod tests {
             lineage: "00".into(),
             version: 1,
             ring_version: 1,
-            quorum: shared::quorum::Quorum::DEFAULT,
+            quorum: dynamo_types::quorum::Quorum::DEFAULT,
             partitions: 8,
             nodes: vec![node],
             staged: Vec::new(),

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_transport::{Connection, Credentials, Endpoint, Pool};
+use dynamo_types::compat;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::control::{Command, FromReport, Query};
+use dynamo_types::wire::protocol::{TooOld, decode_from, encode_for};
+use dynamo_types::wire::{Plane, Protocol};
 use futures_util::future::{OptionFuture, join};
 use serde::de::DeserializeOwned;
-use shared::compat;
-use shared::error::Failure;
-use shared::wire::admin::Done;
-use shared::wire::control::{Command, FromReport, Query};
-use shared::wire::protocol::{TooOld, decode_from, encode_for};
-use shared::wire::{Plane, Protocol};
 use tokio::time::Instant;
 
 use crate::error::{Attempt, Attempts, ClientError, Trouble};

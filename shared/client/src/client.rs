@@ -7,14 +7,14 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use dynamo_transport::{Credentials, Endpoint, Pool};
-use shared::error::{Failure, Outcome};
-use shared::id::{BucketId, Name, RequestId};
-use shared::key::{Key, Value};
-use shared::map::ClusterMap;
-use shared::token::{PartitionId, Token};
-use shared::wire::Plane;
-use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::{BucketId, Name, RequestId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
 use crate::clock::{now_ms, now_us};

@@ -36,14 +36,14 @@
 
 use std::time::Duration;
 
-use shared::error::Failure;
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::token::Token;
-pub use shared::wire::conditional::UpdateTrace;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::update::Update;
-pub use shared::wire::update::{
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::token::Token;
+pub use dynamo_types::wire::conditional::UpdateTrace;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::update::Update;
+pub use dynamo_types::wire::update::{
     Expiry, Operation, OperationError, Output, Precondition, SetCondition, TtlCondition, Updated, Version,
 };
 use tokio::time::Instant;

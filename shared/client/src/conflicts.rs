@@ -8,11 +8,13 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictNote, ConflictsAsked, ConflictsPage};
-use shared::wire::control::Query;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::conflict::{
+    CONFLICTS_PAGE_MAX, Conflict, ConflictNote, ConflictsAsked, ConflictsPage,
+};
+use dynamo_types::wire::control::Query;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -180,9 +182,9 @@ impl Node {
 #[cfg(test)]
 mod tests {
     use dynamo_transport::Subject;
-    use shared::error::Failure;
-    use shared::wire::conflict::Cause;
-    use shared::wire::control::Report;
+    use dynamo_types::error::Failure;
+    use dynamo_types::wire::conflict::Cause;
+    use dynamo_types::wire::control::Report;
 
     use super::*;
     use crate::fixture::{Fixture, key, test_settings};

@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::{By, Distrust, LinkError};
-use shared::error::{ErrorCode, Failure, Outcome};
-use shared::id::Name;
+use dynamo_types::error::{ErrorCode, Failure, Outcome};
+use dynamo_types::id::Name;
 
 use crate::host_port::is_written_well;
 use crate::near::near;

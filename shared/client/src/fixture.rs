@@ -7,18 +7,18 @@ use std::time::Duration;
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Responder, Subject, Window,
 };
+use dynamo_types::compat::{decode_command, decode_query};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::Token;
+use dynamo_types::wire::admin::AdminResult;
+use dynamo_types::wire::control::{Command, Query, QueryResult};
+use dynamo_types::wire::protocol::{decode_from, encode_for};
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::wire::{Plane, Protocol};
 use serde::Serialize;
-use shared::compat::{decode_command, decode_query};
-use shared::error::Failure;
-use shared::id::{Name, NodeId};
-use shared::key::Key;
-use shared::map::ClusterMap;
-use shared::token::Token;
-use shared::wire::admin::AdminResult;
-use shared::wire::control::{Command, Query, QueryResult};
-use shared::wire::protocol::{decode_from, encode_for};
-use shared::wire::rpc::{Answer, Request, Response, Verb};
-use shared::wire::{Plane, Protocol};
 
 use crate::client::Client;
 use crate::request::call::PROBE;

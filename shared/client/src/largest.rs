@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::map::ClusterMap;
-use shared::wire::control::{Query, Report};
-use shared::wire::usage::{KeySize, LargestKeysQuery};
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::usage::{KeySize, LargestKeysQuery};
 use tokio::task::JoinSet;
 
 use crate::error::ClientError;

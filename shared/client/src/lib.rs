@@ -62,7 +62,7 @@
 //!
 //! # Stability
 //!
-//! Items marked `#[doc(hidden)]`, here and in the re-exported [`shared`] and [`transport`], are not public API. They
+//! Items marked `#[doc(hidden)]`, here and in the re-exported [`dynamo_types`] and [`transport`], are not public API. They
 //! exist for Dynamo's own programs, and any release may change or remove them.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
@@ -128,21 +128,21 @@ pub use types::{ConvergentOptions, TypedError};
 pub use dynamo_transport::Settings as LinkSettings;
 pub use dynamo_transport::credentials::{Credentials, CredentialsError};
 pub use dynamo_transport::error::LinkError;
-pub use shared::context::Context;
-pub use shared::error::{Failure, Outcome};
-pub use shared::id::{BucketId, Name, NodeId, NotAName};
-pub use shared::key::{Key, KeyLength, Value};
-pub use shared::level::Durability;
-pub use shared::map::{Bucket, ClusterMap, ConflictPolicy};
-pub use shared::token::PartitionId;
-pub use shared::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
-pub use shared::wire::conflict::Circumstances;
-pub use shared::wire::trace::Trace;
+pub use dynamo_types::context::Context;
+pub use dynamo_types::error::{Failure, Outcome};
+pub use dynamo_types::id::{BucketId, Name, NodeId, NotAName};
+pub use dynamo_types::key::{Key, KeyLength, Value};
+pub use dynamo_types::level::Durability;
+pub use dynamo_types::map::{Bucket, ClusterMap, ConflictPolicy};
+pub use dynamo_types::token::PartitionId;
+pub use dynamo_types::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
+pub use dynamo_types::wire::conflict::Circumstances;
+pub use dynamo_types::wire::trace::Trace;
 // Monitoring and administration use most other types of these two crates.
-pub use shared::wire::rpc::Origin;
+pub use dynamo_types::wire::rpc::Origin;
 #[expect(deprecated, reason = "programs of release 0.1 find them here")]
 pub use {conflicts::Told, look::Looker};
-pub use {dynamo_transport as transport, shared};
+pub use {dynamo_transport as transport, dynamo_types as shared};
 
 /// Compiles the manual's example as a doctest.
 #[cfg(doctest)]

@@ -6,20 +6,20 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::{Credentials, Identity};
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, RingView, Status};
+use dynamo_types::wire::control::{FromReport, Query, Report};
+use dynamo_types::wire::operation::Transfer;
+use dynamo_types::wire::plan::{Change, Objective, Plan, Proposal};
+use dynamo_types::wire::repair::{QuarantinePage, RepairStatus};
+use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
+use dynamo_types::wire::status::{Liveness, Whoami};
+use dynamo_types::wire::telemetry::{Page, Since};
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::map::ClusterMap;
-use shared::wire::Plane;
-use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
-use shared::wire::control::{FromReport, Query, Report};
-use shared::wire::operation::Transfer;
-use shared::wire::plan::{Change, Objective, Plan, Proposal};
-use shared::wire::repair::{QuarantinePage, RepairStatus};
-use shared::wire::replication::{PlanQuery, ReplicationReport};
-use shared::wire::status::{Liveness, Whoami};
-use shared::wire::telemetry::{Page, Since};
 use tokio::time::{timeout, timeout_at};
 
 use crate::channel::{Channel, ChannelError};
@@ -130,7 +130,7 @@ impl Observer {
 
     /// The cluster metadata from the first seed to return it. Seeds are queried in parallel.
     ///
-    /// If none has any, fails with [`shared::error::Failure::Waiting`] if a reachable seed has not joined a
+    /// If none has any, fails with [`dynamo_types::error::Failure::Waiting`] if a reachable seed has not joined a
     /// cluster.
     pub async fn find_map(&self) -> Result<ClusterMap, ClientError> {
         let query = Query::Map;
@@ -149,7 +149,7 @@ impl Observer {
     /// The newest cluster metadata among these nodes, and the nodes that responded, most up to date first.
     /// Does not wait for nodes that are much slower than the first, or that a node of the majority reports down.
     ///
-    /// If none has any, fails with [`shared::error::Failure::Waiting`] if a reachable node has not joined a
+    /// If none has any, fails with [`dynamo_types::error::Failure::Waiting`] if a reachable node has not joined a
     /// cluster.
     pub async fn newest_cluster(
         &self,
@@ -330,7 +330,7 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     use dynamo_transport::Subject;
-    use shared::error::Failure;
+    use dynamo_types::error::Failure;
 
     use super::*;
     use crate::fixture::{Fixture, test_settings};
@@ -348,18 +348,18 @@ mod tests {
             lineage: "00".into(),
             version,
             ring_version: 1,
-            quorum: shared::quorum::Quorum::DEFAULT,
+            quorum: dynamo_types::quorum::Quorum::DEFAULT,
             partitions: 8,
             nodes: Vec::new(),
             staged: Vec::new(),
             operations: Vec::new(),
-            limits: shared::wire::cluster::TransferLimits {
+            limits: dynamo_types::wire::cluster::TransferLimits {
                 bytes_per_second: 0,
                 partitions_at_once: 1,
                 is_paused: false,
             },
             revoked: Vec::new(),
-            protocol: shared::wire::Protocol::NEWEST,
+            protocol: dynamo_types::wire::Protocol::NEWEST,
             history: Vec::new(),
         }
     }
@@ -377,7 +377,7 @@ mod tests {
                 observer.newest_cluster(nodes).await.err(),
                 observer.ring_of_any(nodes).await.err(),
                 observer.status_of_all(nodes).await.remove(0).1.err(),
-                observer.ask_all(nodes, &shared::wire::look::Look::Map).await.remove(0).1.err(),
+                observer.ask_all(nodes, &dynamo_types::wire::look::Look::Map).await.remove(0).1.err(),
             ]
         });
         assert_eq!(errors.await.unwrap().map(|error| error.unwrap().code()), ["waiting"; 5]);

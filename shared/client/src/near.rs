@@ -1,6 +1,6 @@
 //! "Did you mean" suggestions.
 
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 /// Up to three names that resemble `typed`, the closest first. The edit distance may be up to a third of its
 /// length.

@@ -1,7 +1,7 @@
 //! The file that `dynamo-ctl cluster prepare` writes for each node, and that `dynamo-node install` reads.
 
+use dynamo_types::id::Name;
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
 
 const FORMAT: u32 = 1;
 

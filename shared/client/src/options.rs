@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use shared::context::Context;
-use shared::key::Key;
-use shared::level::Durability;
+use dynamo_types::context::Context;
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
 
 /// Options for [`Client::get`](crate::Client::get).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::id::{BucketId, ClusterId, Name, NodeId};
-use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, Member};
-use shared::quorum::Quorum;
-use shared::token::Partitions;
+use dynamo_types::id::{BucketId, ClusterId, Name, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ClusterMap, Member};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
 
 pub(crate) const CLUSTER: ClusterId = ClusterId(0xc1);
 

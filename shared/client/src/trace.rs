@@ -1,11 +1,11 @@
 //! Traced reads and writes. A trace comes from one coordinator: the next is tried only if the previous one
 //! did nothing.
 
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::token::Token;
-use shared::wire::rpc::{Answer, Options, Verb};
-use shared::wire::trace::{Trace, Traced};
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::{Answer, Options, Verb};
+use dynamo_types::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 
 use crate::client::{Client, call, can_fail_over, unexpected_response};
@@ -64,7 +64,7 @@ impl Client {
 
     async fn trace(
         &self,
-        map: &shared::map::ClusterMap,
+        map: &dynamo_types::map::ClusterMap,
         token: Token,
         traced: Traced,
         options: Options,
@@ -91,8 +91,8 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
-    use shared::error::{Failure, Outcome};
-    use shared::id::NodeId;
+    use dynamo_types::error::{Failure, Outcome};
+    use dynamo_types::id::NodeId;
 
     use super::*;
     use crate::fixture::{Fixture, Reply, default_bucket, key};

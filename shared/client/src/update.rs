@@ -1,8 +1,8 @@
 //! Read, merge, write: conflict resolution by the application (Dynamo §4.4, the shopping cart of §6).
 
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::wire::client::{Sibling, Written};
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::client::{Sibling, Written};
 
 use crate::client::Client;
 use crate::error::ClientError;

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
+use dynamo_types::wire::service::{Outcomes, ServiceReport, TARGET_US};
 use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
-use shared::wire::service::{Outcomes, ServiceReport, TARGET_US};
 
 /// One request in this many may miss the target.
 const ONE_MISS_IN: u64 = 1_000;

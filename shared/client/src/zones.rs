@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::repair::ComparisonPurpose;
+use dynamo_types::wire::rpc::FAR_RTT_US;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::{Histogram, StateSample};
 use serde::Serialize;
-use shared::id::{Name, NodeId};
-use shared::wire::node::PeerLink;
-use shared::wire::repair::ComparisonPurpose;
-use shared::wire::rpc::FAR_RTT_US;
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::{Histogram, StateSample};
 
 /// One member's input to a [`Topology`].
 #[derive(Debug, Clone)]
@@ -291,8 +291,8 @@ impl Totals {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::repair::Comparison;
-    use shared::wire::telemetry::OtherSample;
+    use dynamo_types::wire::repair::Comparison;
+    use dynamo_types::wire::telemetry::OtherSample;
 
     use super::*;
 

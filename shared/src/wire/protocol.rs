@@ -25,7 +25,7 @@
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
-//! use shared::wire::protocol::{DemandSince, InfoSince, MessageSince, Protocol, decode_from, encode_for};
+//! use dynamo_types::wire::protocol::{DemandSince, InfoSince, MessageSince, Protocol, decode_from, encode_for};
 //!
 //! #[derive(Debug, PartialEq, Serialize, Deserialize)]
 //! struct Put {

@@ -10,9 +10,9 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use dynamo_types::wire::rpc::FAR_RTT_US;
 use quinn::congestion::{Controller, ControllerFactory, ControllerMetrics, CubicConfig};
 use quinn_proto::RttEstimator;
-use shared::wire::rpc::FAR_RTT_US;
 
 /// More loss than this is congestion even without delay, as behind a policer or a very short queue.
 const RANDOM_LOSS_PERCENT_MAX: u64 = 3;

@@ -7,7 +7,7 @@
 //! | `link/` | [`counters`], [`turned_away`] | Metrics and rejected connections |
 //! | top level | [`settings`], [`error`], [`files`] | Limits, congestion control, errors and file access |
 //!
-//! Payloads are opaque bytes; `shared::wire` and `dynamo-core` define the protocols. The transport never
+//! Payloads are opaque bytes; `dynamo_types::wire` and `dynamo-core` define the protocols. The transport never
 //! retries a request, because only the caller knows whether that is safe.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]

@@ -4,12 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use dynamo_types::wire::frame::SHORT_PAYLOAD_BYTES_MAX;
+use dynamo_types::wire::{Plane, Protocol};
 use quinn::congestion::CubicConfig;
 use quinn::{AckFrequencyConfig, EndpointConfig, IdleTimeout, MtuDiscoveryConfig, TransportConfig, VarInt};
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
-use shared::wire::frame::SHORT_PAYLOAD_BYTES_MAX;
-use shared::wire::{Plane, Protocol};
 
 use crate::congestion::LossTolerantConfig;
 

@@ -1,7 +1,7 @@
 //! Entry points for `shared/fuzz`.
 
 use clap::ValueEnum;
-use shared::key::Key;
+use dynamo_types::key::Key;
 
 use super::parse::{ListFormat, Parser};
 use crate::text::KeyEncoding;

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_client::{Client, GetOptions};
-use shared::text::{self, NotText};
-use shared::wire::client::Sibling;
+use dynamo_types::text::{self, NotText};
+use dynamo_types::wire::client::Sibling;
 
 use self::parse::{List, Parser};
 pub(crate) use self::parse::{ListFormat, Listed};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use dynamo_client::ClientError;
 use dynamo_client::findings::checkup::Unanswered;
+use dynamo_types::compat::encode_query;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::control::FromReport;
+use dynamo_types::wire::status::Whoami;
 use futures_util::future::join_all;
-use shared::compat::encode_query;
-use shared::error::Failure;
-use shared::wire::control::FromReport;
-use shared::wire::status::Whoami;
 
 use crate::cluster::survey::Survey;
 use crate::prelude::*;

@@ -3,9 +3,9 @@
 use dynamo_client::Observer;
 use dynamo_client::findings::Diagnosis;
 use dynamo_client::findings::checkup::{self, AuditedChange};
+use dynamo_types::wire::audit::{AuditEntry, AuditKind, AuditLine};
 use futures_util::future::join_all;
 use serde_json::Value;
-use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
 use tokio::time::timeout;
 
 use crate::cluster::survey::{STATUS_TIMEOUT, Survey};

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 
 use dynamo_client::findings::Observed;
 use dynamo_client::findings::checkup::{GatewayProbe, ProbeStep};
+use dynamo_types::wire::clients::{Port, PortStats};
+use dynamo_types::wire::node::{ConfigurationReport, NodeReport};
 use futures_util::future::join_all;
-use shared::wire::clients::{Port, PortStats};
-use shared::wire::node::{ConfigurationReport, NodeReport};
 
 use super::probe::{Target, probe};
 use super::tls::{Expected, Trust};

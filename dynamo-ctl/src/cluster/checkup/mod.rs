@@ -18,7 +18,7 @@ mod tls;
 use dynamo_client::findings::Diagnosis;
 use dynamo_client::findings::background::Activity;
 use dynamo_client::findings::checkup::{Checkup, excuse_restart};
-use shared::wire::audit::AuditLine;
+use dynamo_types::wire::audit::AuditLine;
 
 use self::ask::ask;
 pub(crate) use self::changes::add_changes;

@@ -3,8 +3,8 @@
 use std::io;
 
 use dynamo_client::findings::checkup::ProbeStep;
+use dynamo_types::wire::clients::Port;
 use futures_util::future::select_ok;
-use shared::wire::clients::Port;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, timeout_at};
@@ -127,9 +127,9 @@ mod tests {
     use std::sync::Arc;
 
     use dynamo_transport::{Authority, Clock, Credentials, Subject, Window};
+    use dynamo_types::id::ClusterId;
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
-    use shared::id::ClusterId;
     use tokio::net::{TcpListener, TcpSocket};
     use tokio_rustls::TlsAcceptor;
 

@@ -6,9 +6,9 @@ use dynamo_client::address::resolve;
 use dynamo_client::findings::{Check, Diagnosis, Severity};
 use dynamo_client::shell::quoted;
 use dynamo_client::{Pair, Profile};
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
-use shared::wire::cluster::NodeView;
-use shared::wire::status::Liveness;
 use tokio::time::timeout;
 
 use crate::app::Origin;

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use dynamo_client::health::sites::Sites;
 use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums};
-use shared::token::PartitionId;
-use shared::wire::cluster::{NodeView, RingView, Status};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{NodeView, RingView, Status};
 
 use crate::cluster::survey::Survey;
 use crate::prelude::*;

@@ -1,7 +1,7 @@
 //! Whether nodes can be stopped together without losing a quorum.
 
 use dynamo_client::health::{Demand, PartitionHealth, Presence, Service};
-use shared::wire::cluster::RingView;
+use dynamo_types::wire::cluster::RingView;
 
 use crate::cluster::health::{facts, partition_health, voters};
 use crate::cluster::survey::Survey;

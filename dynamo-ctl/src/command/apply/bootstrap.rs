@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 
 use dynamo_client::address::resolve;
+use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::admin::{Init, InitMember};
+use dynamo_types::wire::status::Whoami;
 use futures_util::future::join_all;
-use shared::key::VALUE_BYTES_MAX_DEFAULT;
-use shared::level::Durability;
-use shared::wire::Plane;
-use shared::wire::admin::{Init, InitMember};
-use shared::wire::status::Whoami;
 
 use crate::cluster::bootstrap::create;
 use crate::cluster::readiness::readiness;

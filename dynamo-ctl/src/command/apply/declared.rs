@@ -1,8 +1,8 @@
 //! The cluster's record of what its files have declared. `apply` resets and deletes only that, so changes made by hand survive it.
 
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::wire::settings::{ClusterConfig, Declarations};
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::settings::{ClusterConfig, Declarations};
 
 use crate::cluster_file::{ClusterFile, DEFAULT_REPLICAS};
 use crate::prelude::*;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use shared::quorum::Quorum;
-use shared::wire::cluster::Status;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
-use shared::wire::settings::{BucketConfig, ClusterConfig};
-use shared::wire::status::Liveness;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::wire::status::Liveness;
 
 use crate::cluster_file::bucket::{describe, is_implicit};
 use crate::cluster_file::listeners;
@@ -112,7 +112,7 @@ impl Difference {
                 format!("{}, zone {}, weight {}", node.address, node.zone(), node.weight()),
             );
         }
-        new.compare_buckets(file, file.quorum, &[], shared::key::VALUE_BYTES_MAX_DEFAULT as u64)?;
+        new.compare_buckets(file, file.quorum, &[], dynamo_types::key::VALUE_BYTES_MAX_DEFAULT as u64)?;
         Ok(new)
     }
 

@@ -5,9 +5,9 @@ mod declared;
 mod difference;
 mod ring_change;
 
-use shared::wire::admin::BucketExpects;
-use shared::wire::replication::PlanQuery;
-use shared::wire::settings::BucketConfig;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::settings::BucketConfig;
 
 use self::bootstrap::Bootstrap;
 use self::difference::{Action, BucketChange, Difference, ExtraBucket, Row, lost_members};

@@ -1,10 +1,10 @@
 //! Previews and runs the ring changes of `apply` as one plan.
 
-use shared::id::PlanId;
-use shared::wire::admin::Commit;
-use shared::wire::cluster::Status;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::id::PlanId;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::operation::{WaitArgs, exit_of, follow};
 use crate::poll::Poller;

@@ -1,8 +1,8 @@
 //! Formats one audit log entry.
 
+use dynamo_types::wire::audit::{AuditEntry, AuditLine};
 use serde::Serialize;
 use serde_json::Value;
-use shared::wire::audit::{AuditEntry, AuditLine};
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{preview, variant_name};

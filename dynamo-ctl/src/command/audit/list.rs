@@ -163,7 +163,7 @@ impl AuditList {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::audit::{AuditLine, Chain};
+    use dynamo_types::wire::audit::{AuditLine, Chain};
 
     use super::*;
     use crate::output::Item;

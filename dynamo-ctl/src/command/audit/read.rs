@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_client::{ClientError, Observer};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::audit::{AuditEntry, AuditLine, Chain};
 use futures_util::future::join_all;
 use serde_json::Value;
-use shared::error::Failure;
-use shared::wire::audit::{AuditEntry, AuditLine, Chain};
 
 use crate::members::pages::Pages;
 use crate::prelude::*;

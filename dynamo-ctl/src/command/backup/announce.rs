@@ -1,9 +1,9 @@
 //! Reports a completed backup to the nodes, for their audit logs and for monitoring.
 
 use dynamo_client::census::patience;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::node::BackupRecord;
 use futures_util::future::join_all;
-use shared::wire::Plane;
-use shared::wire::node::BackupRecord;
 
 use super::folder::Manifest;
 use crate::prelude::*;

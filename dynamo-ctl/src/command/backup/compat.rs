@@ -1,10 +1,10 @@
 //! The settings in a manifest, which stores them as releases 0.2 and 0.3 divided them.
 
+use dynamo_types::compat::settings::{BucketOptions, ClusterSettings};
+use dynamo_types::map::Bucket;
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::wire::types::CollectionLimits;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use shared::compat::settings::{BucketOptions, ClusterSettings};
-use shared::map::Bucket;
-use shared::wire::settings::{BucketConfig, ClusterConfig};
-use shared::wire::types::CollectionLimits;
 
 #[derive(Serialize, Deserialize)]
 struct StoredBucket {

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::sync::Arc;
 
-use shared::token::{PartitionId, Token, leaf_ends, leaf_of};
-use shared::wire::scan::Digest;
+use dynamo_types::token::{PartitionId, Token, leaf_ends, leaf_of};
+use dynamo_types::wire::scan::Digest;
 use tokio::sync::Semaphore;
 
 use super::delta::{Delta, Unchanged};

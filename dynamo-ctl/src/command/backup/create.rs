@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use dynamo_client::Client;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::settings::BucketConfig;
 use futures_util::{StreamExt, stream};
-use shared::token::PartitionId;
-use shared::wire::settings::BucketConfig;
 use tokio::sync::Semaphore;
 
 use super::announce::announce;

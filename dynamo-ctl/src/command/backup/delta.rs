@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
+use dynamo_types::token::{Token, leaf_of};
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::types::DataType;
 use serde::Deserialize;
-use shared::token::{Token, leaf_of};
-use shared::wire::client::Got;
-use shared::wire::types::DataType;
 
 use super::folder::{BackupDir, LayerWriter, Slice};
 use super::leaves::LeafSet;

@@ -3,8 +3,8 @@
 
 use std::fmt::Display;
 
-use shared::map::ConflictPolicy;
-use shared::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 
 use crate::prelude::*;
 

@@ -21,11 +21,11 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
 use std::sync::Arc;
 
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::Deserialize;
-use shared::wire::settings::{BucketConfig, ClusterConfig};
 
 use super::compat;
 use super::storage::{self, Locking, Staged, Storage, failed_request};

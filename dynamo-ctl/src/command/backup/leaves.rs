@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::iter::repeat_n;
 use std::ops::RangeInclusive;
 
+use dynamo_types::token::{LEAF_BITS, PartitionId, Partitions, leaf_of};
+use dynamo_types::wire::protocol::{decode_plain, encode_plain};
+use dynamo_types::wire::scan::LeafDigests;
 use serde::Deserialize;
-use shared::token::{LEAF_BITS, PartitionId, Partitions, leaf_of};
-use shared::wire::protocol::{decode_plain, encode_plain};
-use shared::wire::scan::LeafDigests;
 
 use crate::prelude::*;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_client::{GetOptions, PutOptions};
-use shared::map::ConflictPolicy;
+use dynamo_types::map::ConflictPolicy;
 
 use super::differences::{Guarantee, cluster_defaults, cluster_flags};
 use super::folder::{Manifest, SavedBucket};

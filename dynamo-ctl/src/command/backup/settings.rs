@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use dynamo_client::Client;
 use dynamo_client::conditional::{Expiry, Operation};
-use shared::map::SIBLINGS_MAX_MOST;
-use shared::wire::admin::BucketExpects;
-use shared::wire::options::Quota;
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::map::SIBLINGS_MAX_MOST;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::options::Quota;
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use super::compat::bucket_config;
 use super::differences::{Guarantee, bucket_flags};

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use dynamo_client::keys::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions};
-use shared::map::Bucket;
-use shared::token::{PartitionId, leaf_ends};
-use shared::wire::client::Got;
-use shared::wire::scan::{Digest, DigestPage, RecordScan};
+use dynamo_types::map::Bucket;
+use dynamo_types::token::{PartitionId, leaf_ends};
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::scan::{Digest, DigestPage, RecordScan};
 
 use super::leaves::{Leaves, leaves_of};
 use crate::poll::Poller;

@@ -1,7 +1,7 @@
 //! Lifts the cluster's value size limit while a restore writes larger values.
 
 use dynamo_client::Client;
-use shared::key::{VALUE_BYTES_MAX, VALUE_BYTES_MAX_DEFAULT};
+use dynamo_types::key::{VALUE_BYTES_MAX, VALUE_BYTES_MAX_DEFAULT};
 
 use super::differences::cluster_defaults;
 use crate::prelude::*;

@@ -11,9 +11,9 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
-use shared::context::Context;
-use shared::key::Value;
-use shared::wire::client::Got;
+use dynamo_types::context::Context;
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::Got;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 

@@ -17,7 +17,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use dynamo_client::{GetOptions, PutOptions};
-use shared::quantity;
+use dynamo_types::quantity;
 use tokio::task::JoinSet;
 use tokio::time::interval;
 

@@ -2,7 +2,7 @@
 //! earlier run and never overwrites or deletes application data.
 
 use bytes::Bytes;
-use shared::wire::client::Got;
+use dynamo_types::wire::client::Got;
 
 use super::random::Rng;
 use crate::prelude::*;
@@ -60,11 +60,11 @@ pub(super) fn refused(first: &str, keys: usize) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use shared::context::Context;
-    use shared::key::Value;
-    use shared::map::ConflictPolicy;
-    use shared::wire::client::{ClockEntry, Sibling};
-    use shared::wire::conflict::Circumstances;
+    use dynamo_types::context::Context;
+    use dynamo_types::key::Value;
+    use dynamo_types::map::ConflictPolicy;
+    use dynamo_types::wire::client::{ClockEntry, Sibling};
+    use dynamo_types::wire::conflict::Circumstances;
 
     use super::*;
 

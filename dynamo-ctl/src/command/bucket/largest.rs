@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use shared::wire::status::Liveness;
-use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::usage::{KeySize, LARGEST_KEYS_MAX};
 
 use crate::cluster::buckets::known;
 use crate::prelude::*;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::wire::settings::BucketConfig;
-use shared::wire::usage::UsageReport;
+use dynamo_types::wire::settings::BucketConfig;
+use dynamo_types::wire::usage::UsageReport;
 
 use crate::prelude::*;
 use crate::schema::bucket::BucketForm;
@@ -73,7 +73,7 @@ pub(super) async fn usage(members: &Members, output: &mut Output) -> UsageReport
 
 #[cfg(test)]
 mod tests {
-    use shared::map::ConflictPolicy;
+    use dynamo_types::map::ConflictPolicy;
 
     use super::*;
     use crate::output::Format;

@@ -1,7 +1,7 @@
 //! `bucket set`: creates a bucket, or changes how it is read and written.
 
-use shared::wire::admin::BucketExpects;
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use crate::app::consent::announce;
 use crate::args::bucket_settings::{Settings, check};

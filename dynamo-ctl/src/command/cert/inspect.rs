@@ -2,7 +2,7 @@
 
 use dynamo_transport::authority::{AuthorityInfo, describe, names_of};
 use dynamo_transport::{Clock, Identity, Window};
-use shared::id::ClusterId;
+use dynamo_types::id::ClusterId;
 
 use crate::authority::expiry;
 use crate::authority::read_pem;

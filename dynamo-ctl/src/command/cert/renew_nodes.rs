@@ -2,8 +2,8 @@
 
 use dynamo_transport::authority::{AuthorityInfo, names_of};
 use dynamo_transport::{Authority, Clock, Identity, Subject, credentials};
-use shared::wire::Plane;
-use shared::wire::node::RenewalRequest;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::node::RenewalRequest;
 
 use crate::app::consent::announce;
 use crate::authority::expiry;

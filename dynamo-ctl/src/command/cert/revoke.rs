@@ -1,8 +1,8 @@
 //! `cert revoke` and `cert list-revoked`: the certificates that the cluster refuses.
 
 use dynamo_transport::{Identity, serial_in_certificate};
-use shared::wire::admin::RevokedCertificate;
-use shared::wire::status::Whoami;
+use dynamo_types::wire::admin::RevokedCertificate;
+use dynamo_types::wire::status::Whoami;
 
 use crate::app::consent::{Confirm, announce};
 use crate::authority::read_pem;

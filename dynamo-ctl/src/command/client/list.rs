@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use clap::ValueEnum;
 use dynamo_client::clients::merge_errors;
-use shared::wire::clients::{ClientId, ClientStats};
+use dynamo_types::wire::clients::{ClientId, ClientStats};
 
 use crate::args::clients::Who;
 use crate::cluster::reports::{Head, Reports};

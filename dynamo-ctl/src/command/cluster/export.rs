@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::wire::cluster::Status;
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::Status;
 
 use crate::authority::parse_san;
 use crate::cluster_file::bucket::{BucketEntry, is_implicit};

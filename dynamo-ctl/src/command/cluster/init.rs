@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 
 use dynamo_client::Observer;
 use dynamo_client::address::resolve;
-use shared::key::VALUE_BYTES_MAX_DEFAULT;
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::admin::{Init, InitMember};
-use shared::wire::status::Whoami;
+use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::admin::{Init, InitMember};
+use dynamo_types::wire::status::Whoami;
 
 use crate::cluster::bootstrap::{check_sites, create};
 use crate::prelude::*;
@@ -107,7 +107,7 @@ impl Subcommand for ClusterInit {
 
 impl ClusterInit {
     fn quorum(&self) -> Result<Quorum, Problem> {
-        let invalid = |error: shared::quorum::NotAQuorum| Problem::usage(error.to_string());
+        let invalid = |error: dynamo_types::quorum::NotAQuorum| Problem::usage(error.to_string());
         Quorum::majority(self.replicas_per_zone.unwrap_or(self.replicas))
             .and_then(|quorum| quorum.with(self.r, self.w))
             .map_err(invalid)
@@ -299,7 +299,7 @@ impl Item for InitialMember {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::{Boot, ClusterId, NodeId};
+    use dynamo_types::id::{Boot, ClusterId, NodeId};
 
     use super::*;
 
@@ -315,7 +315,7 @@ mod tests {
             state_version,
             program: "0".into(),
             serial: None,
-            speaks: shared::wire::Protocol::NEWEST,
+            speaks: dynamo_types::wire::Protocol::NEWEST,
         };
         (address, whoami)
     }

@@ -1,10 +1,10 @@
 //! `cluster set`: changes the cluster-wide defaults.
 
-use shared::level::Durability;
-use shared::map::SIBLINGS_MAX_MOST;
-use shared::quorum::Quorum;
-use shared::wire::replication::PlanQuery;
-use shared::wire::settings::ClusterConfig;
+use dynamo_types::level::Durability;
+use dynamo_types::map::SIBLINGS_MAX_MOST;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::settings::ClusterConfig;
 
 use super::background::BackgroundArgs;
 use crate::app::consent::announce;
@@ -316,7 +316,7 @@ mod tests {
     #[tokio::test]
     async fn background_settings_are_refused_until_the_upgrade_is_finished() {
         let cluster = FakeCluster::new();
-        cluster.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
+        cluster.with(|fake| fake.view.protocol = dynamo_types::wire::Protocol::numbered(2));
         let refused = cluster.run("cluster set --w 3 --latency-objective 50ms").await;
         assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
         assert!(cluster.with(|fake| fake.commands.is_empty()));
@@ -344,7 +344,7 @@ mod tests {
         assert!(cluster.run("plan clear").await.out.contains("replication factor 5"));
         assert_eq!(cluster.run("plan show").await.code, 4);
 
-        cluster.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
+        cluster.with(|fake| fake.view.protocol = dynamo_types::wire::Protocol::numbered(2));
         for line in ["cluster set --replicas 5", "cluster set --replicas 5 --dry-run"] {
             let refused = cluster.run(line).await;
             assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");

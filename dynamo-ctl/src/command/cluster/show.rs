@@ -1,10 +1,10 @@
 //! `cluster show`: prints the cluster metadata.
 
-use shared::level::Durability;
-use shared::map::{Bucket, ConflictPolicy};
-use shared::wire::background::BackgroundSettings;
-use shared::wire::cluster::TransferLimits;
-use shared::wire::settings::ClusterConfig;
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ConflictPolicy};
+use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::cluster::TransferLimits;
+use dynamo_types::wire::settings::ClusterConfig;
 
 use crate::prelude::*;
 use crate::schema::replication::{QuorumForm, ReplicationForm, per_zone};

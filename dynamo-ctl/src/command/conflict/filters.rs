@@ -1,6 +1,6 @@
 //! The options that select conflicts.
 
-use shared::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictNote, ConflictsAsked};
+use dynamo_types::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictNote, ConflictsAsked};
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use shared::wire::client::{ClockEntry, Got};
+use dynamo_types::wire::client::{ClockEntry, Got};
 
 use super::prose::fill;
 use crate::schema::clock::{ClockEntryForm, format_clock};
@@ -135,7 +135,12 @@ mod tests {
         let mut got = siblings::got(&[Some(b"milk"), None]);
         assert_eq!(drawn(&got, BOXES), "[...] ┬─▶ 1 (node-1, 1)  value\n      └─▶ 2 (node-2, 1)  deletion");
         assert_eq!(drawn(&got, ASCII), "[...] +-> 1 (node-1, 1)  value\n      +-> 2 (node-2, 1)  deletion");
-        got.clock.push(ClockEntry { actor: 3, node: Some(shared::id::NodeId(3)), counter: 9, wall_ms: 0 });
+        got.clock.push(ClockEntry {
+            actor: 3,
+            node: Some(dynamo_types::id::NodeId(3)),
+            counter: 9,
+            wall_ms: 0,
+        });
         assert!(drawn(&got, ASCII).starts_with("[(node-3, 9), ...] +-> 1 "), "it is none of the siblings");
     }
 

@@ -1,7 +1,7 @@
 //! `conflict list`: the keys that have siblings.
 
+use dynamo_types::wire::conflict::ConflictsAsked;
 use futures_util::{StreamExt, stream};
-use shared::wire::conflict::ConflictsAsked;
 
 use super::filters::Filters;
 use crate::args::data_args::{KeyLines, continuation_flags};

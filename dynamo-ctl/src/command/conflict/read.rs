@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::{Client, GetOptions};
-use shared::wire::client::{ClockEntry, Got};
-use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
+use dynamo_types::wire::client::{ClockEntry, Got};
+use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
 use crate::prelude::*;
 use crate::schema::sibling::SiblingForm;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::wire::conflict::Cause;
+use dynamo_types::wire::conflict::Cause;
 
 use super::filters::Filters;
 use crate::cluster::conflicts::Surveyor;

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use dynamo_client::KnownConflict;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::conflict::ConflictNote;
 use serde::Serialize;
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::conflict::ConflictNote;
 
 /// Approximate memory limit for tracked conflicts.
 const BYTES_MAX: usize = 64 << 20;
@@ -180,7 +180,7 @@ impl Poll<'_> {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::conflict::Cause;
+    use dynamo_types::wire::conflict::Cause;
 
     use super::*;
 

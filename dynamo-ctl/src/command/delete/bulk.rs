@@ -1,9 +1,9 @@
 //! Deletes many keys, with a batch of reads and a batch of tombstones at a time.
 
 use dynamo_client::{BatchWrite, Client, ClientError, ConflictPolicy, GetOptions, Origin, PutOptions};
+use dynamo_types::map::Bucket;
+use dynamo_types::token::Token;
 use futures_util::{StreamExt, stream};
-use shared::map::Bucket;
-use shared::token::Token;
 
 use super::{Delete, selection};
 use crate::app::consent::{announce, confirm_on_tty};

@@ -116,7 +116,7 @@ mod tests {
         let mut met: BTreeSet<String> = own.iter().flat_map(|source| codes_of_problems(source)).collect();
         met.extend(["usage", "authority"].map(str::to_owned));
         met.extend(TABLE.iter().map(|(exit, _)| exit.code().to_string()));
-        met.extend(shared::error::ErrorCode::ALL.iter().map(ToString::to_string));
+        met.extend(dynamo_types::error::ErrorCode::ALL.iter().map(ToString::to_string));
         met.extend(codes_of_function(
             &fs::read_to_string(top.join("../shared/client/src/error.rs")).unwrap(),
         ));
@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn every_cause_is_explained_under_its_code_and_its_words() {
-        use shared::wire::conflict::Cause::{ConcurrentClients, NoContext, Split, TruncatedClock};
+        use dynamo_types::wire::conflict::Cause::{ConcurrentClients, NoContext, Split, TruncatedClock};
         for cause in [ConcurrentClients, NoContext, Split, TruncatedClock] {
             let code = causes::code_of(crate::schema::conflict::describe_cause(cause));
             assert_eq!(code, variant_name(&cause));

@@ -8,13 +8,13 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use dynamo_client::{ClientError, Failure, GetOptions};
-use shared::id::{BucketId, Name};
-use shared::key::Key;
-use shared::map::ClusterMap;
-use shared::token::{PartitionId, Token};
-use shared::wire::client::Got;
-use shared::wire::scan::RecordScan;
-use shared::wire::update::Contents;
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::key::Key;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::scan::RecordScan;
+use dynamo_types::wire::update::Contents;
 use tokio::sync::mpsc::{self, Sender};
 use tokio::time::sleep_until;
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 
+use dynamo_types::id::{ClusterId, Name};
+use dynamo_types::key::Key;
 use serde::{Deserialize, Serialize};
-use shared::id::{ClusterId, Name};
-use shared::key::Key;
 
 use super::ExportFormat;
 use super::job::Job;

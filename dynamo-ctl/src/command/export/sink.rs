@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Instant;
 
-use shared::id::Name;
+use dynamo_types::id::Name;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::mpsc::error::TryRecvError;
 
@@ -228,7 +228,7 @@ impl Sink {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::ClusterId;
+    use dynamo_types::id::ClusterId;
 
     use super::*;
     use crate::dump::line::Header;

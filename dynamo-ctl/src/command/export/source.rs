@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use dynamo_client::keys::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions, Observer};
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::map::ClusterMap;
-use shared::token::Token;
-use shared::wire::Plane;
-use shared::wire::client::Got;
-use shared::wire::control::Query;
-use shared::wire::scan::{RecordPage, RecordScan};
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::Token;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::scan::{RecordPage, RecordScan};
 
 use crate::app::App;
 use crate::members::{node_error, unexpected_response};

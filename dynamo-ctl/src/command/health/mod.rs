@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_client::findings::Check;
 use dynamo_client::health::sites::Sites;
 use dynamo_client::health::{Demand, PartitionHealth, Quorums};
-use shared::wire::cluster::RingView;
+use dynamo_types::wire::cluster::RingView;
 
 use crate::cluster::buckets::unknown_bucket;
 use crate::cluster::health::{NodeFacts, facts, partition_health};

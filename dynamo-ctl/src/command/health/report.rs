@@ -361,8 +361,8 @@ mod tests {
 
     use dynamo_client::health::sites::Sites;
     use dynamo_client::health::{Demand, Quorums};
-    use shared::quorum::Quorum;
-    use shared::wire::cluster::Status;
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::wire::cluster::Status;
 
     use super::*;
     use crate::cluster::health::NodeFacts;

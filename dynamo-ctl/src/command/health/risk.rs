@@ -1,10 +1,10 @@
-//! Applies [`shared::risk`] to a survey, so that `health --if-lost` predicts what a plan would say.
+//! Applies [`dynamo_types::risk`] to a survey, so that `health --if-lost` predicts what a plan would say.
 
 use std::collections::BTreeSet;
 
 use dynamo_client::health::Presence;
-use shared::risk::{self, Holder, Standing};
-use shared::wire::cluster::{NodeView, Status};
+use dynamo_types::risk::{self, Holder, Standing};
+use dynamo_types::wire::cluster::{NodeView, Status};
 
 use crate::cluster::survey::Survey;
 use crate::prelude::*;

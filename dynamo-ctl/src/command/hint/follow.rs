@@ -1,7 +1,7 @@
 //! Waits while nodes deliver or drop hints, and reports the outcome for each.
 
-use shared::wire::background::JobKind;
-use shared::wire::hint::HintsView;
+use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::hint::HintsView;
 
 use crate::command::hint::read::HintReports;
 use crate::poll::Poller;
@@ -53,7 +53,7 @@ impl DeliveryRow {
     pub(super) fn all(members: &Members, kept: &HintReports, owner: Option<NodeId>) -> Vec<Self> {
         let of_node = |(node, view): &(NodeView, HintsView)| {
             let wanted = view.kept.iter().filter(|kept| owner.is_none_or(|owner| kept.owner == owner));
-            let line = |kept: &shared::wire::hint::HintsKept| Self {
+            let line = |kept: &dynamo_types::wire::hint::HintsKept| Self {
                 node: node.name.to_string(),
                 owner: members.name_of(kept.owner),
                 node_id: node.node,

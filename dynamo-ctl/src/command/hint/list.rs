@@ -1,8 +1,8 @@
 //! `hint list`: shows the hinted handoff backlog.
 
 use dynamo_client::findings::background::Activity;
-use shared::wire::background::JobKind;
-use shared::wire::hint::HintsKept;
+use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::hint::HintsKept;
 
 use crate::command::hint::read::{HintReports, owner_state};
 use crate::prelude::*;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::wire::cluster::Status;
-use shared::wire::hint::{HintsKept, HintsView};
-use shared::wire::status::Liveness;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::hint::{HintsKept, HintsView};
+use dynamo_types::wire::status::Liveness;
 
 use crate::cluster::partial::partial_failure;
 use crate::prelude::*;

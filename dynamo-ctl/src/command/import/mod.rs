@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::wire::settings::BucketConfig;
+use dynamo_types::wire::settings::BucketConfig;
 use tokio::time::{interval, sleep_until};
 
 #[cfg(fuzzing)]

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_types::id::{ClusterId, Name};
 use serde::{Deserialize, Serialize};
-use shared::id::{ClusterId, Name};
 
 use crate::bulk::checkpoint;
 use crate::bulk::policy::Policy;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::types::{Contents, DataType, Element, Inspection, Stored};
-use shared::key::Value;
-use shared::wire::client::ClockEntry;
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::ClockEntry;
 
 use crate::prelude::*;
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations};

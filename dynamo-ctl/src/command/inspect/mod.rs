@@ -142,7 +142,7 @@ fn totals(inspection: &Inspection, map: &ClusterMap) -> Vec<NodeTotal> {
 #[cfg(test)]
 mod tests {
     use dynamo_client::types::{Collection, Contents, Contribution, DataType, Replica, Stored};
-    use shared::wire::client::ClockEntry;
+    use dynamo_types::wire::client::ClockEntry;
 
     use super::*;
     use crate::schema::sample;

@@ -1,7 +1,7 @@
 //! A text heat map of request counts: time across, latency up.
 
+use dynamo_types::wire::telemetry::{Histogram, OperationSample, Sample};
 use serde::Serialize;
-use shared::wire::telemetry::{Histogram, OperationSample, Sample};
 
 use super::History;
 use crate::units::{format_duration, format_timestamp, micros_short};

@@ -9,11 +9,11 @@ use clap::ValueEnum;
 use dynamo_client::census;
 use dynamo_client::verdict::{Reason, Verdicts};
 use dynamo_client::zones::{Observation, Topology};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::service::ServiceReport;
+use dynamo_types::wire::telemetry::{Resolution, Sample, Since, Start};
 use futures_util::future::join_all;
-use shared::quorum::Quorum;
-use shared::wire::node::NodeReport;
-use shared::wire::service::ServiceReport;
-use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
 use crate::prelude::*;
 use crate::units::duration;

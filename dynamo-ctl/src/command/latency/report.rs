@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::verdict::{Standing, Verdicts};
-use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
+use dynamo_types::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
 use super::heat::{HeatMap, heat};
 use super::{By, History};
@@ -274,9 +274,9 @@ impl Item for LatencyRow {
 #[cfg(test)]
 pub(super) mod tests {
     use dynamo_client::zones::{Observation, Topology};
-    use shared::quorum::Quorum;
-    use shared::wire::node::PeerLink;
-    use shared::wire::telemetry::Resolution;
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::wire::node::PeerLink;
+    use dynamo_types::wire::telemetry::Resolution;
 
     use super::*;
     use crate::output::Format;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::wire::node::{ConfigurationReport, Setting};
 use futures_util::future::join_all;
-use shared::wire::node::{ConfigurationReport, Setting};
 
 use crate::cluster::node_config::fetch;
 use crate::cluster::reports::Head;

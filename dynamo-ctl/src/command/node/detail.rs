@@ -1,6 +1,6 @@
 //! What a node reports about itself in `node show`: resources, links and backups.
 
-use shared::wire::node::{NodeReport, OutageKind, PeerLink, Probe};
+use dynamo_types::wire::node::{NodeReport, OutageKind, PeerLink, Probe};
 
 use crate::prelude::*;
 use crate::units::format_micros;

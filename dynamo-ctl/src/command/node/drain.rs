@@ -3,10 +3,10 @@
 use std::fmt;
 
 use dynamo_client::ClientError;
+use dynamo_types::wire::checkup::StartCheck;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::node::NodeReport;
 use futures_util::future::join_all;
-use shared::wire::checkup::StartCheck;
-use shared::wire::cluster::Status;
-use shared::wire::node::NodeReport;
 
 use crate::app::consent::announce;
 use crate::cluster::health::stop::{QuorumLoss, if_stopped};
@@ -342,7 +342,7 @@ fn warn_of_others(app: &mut App, members: &Members, target: &Target) {
 }
 
 fn is_unreachable(node: &NodeView) -> bool {
-    use shared::wire::status::Liveness;
+    use dynamo_types::wire::status::Liveness;
     matches!(node.liveness, Some(Liveness::Down | Liveness::Suspect))
 }
 

@@ -1,7 +1,7 @@
 //! `node list`: lists members, former members and waiting nodes.
 
-use shared::wire::cluster::Status;
-use shared::wire::replication::ReplicationReport;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::replication::ReplicationReport;
 
 use crate::members::lookup;
 use crate::prelude::*;

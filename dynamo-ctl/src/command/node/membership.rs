@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use dynamo_client::near::near;
-use shared::wire::cluster::Status;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::status::Liveness;
 
 use crate::app::consent::{Confirm, announce};
 use crate::members::lookup;

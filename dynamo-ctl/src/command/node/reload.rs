@@ -1,6 +1,6 @@
 //! `node reload`: makes a node reread its configuration file and certificates.
 
-use shared::wire::node::ConfigurationReport;
+use dynamo_types::wire::node::ConfigurationReport;
 
 use crate::cluster::node_config::fetch;
 use crate::prelude::*;

@@ -4,9 +4,9 @@ use std::process::Stdio;
 use std::time::Instant;
 
 use dynamo_client::shell::quoted;
-use shared::id::Boot;
-use shared::wire::node::NodeReport;
-use shared::wire::status::Liveness;
+use dynamo_types::id::Boot;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::status::Liveness;
 
 use super::drain::{check_may_stop, drain, start_failure};
 use crate::app::consent::announce;

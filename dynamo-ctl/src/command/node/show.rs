@@ -1,6 +1,6 @@
 //! `node show`: one node.
 
-use shared::wire::cluster::Status;
+use dynamo_types::wire::cluster::Status;
 
 use super::detail::Detail;
 use crate::cluster::node_config::fetch;

@@ -1,6 +1,6 @@
 //! `plan apply`: stages the changes in a plan file.
 
-use shared::id::PlanId;
+use dynamo_types::id::PlanId;
 
 use crate::members::freshness::require_current;
 use crate::prelude::*;

@@ -1,9 +1,9 @@
 //! `plan propose`: compares rebalancing options.
 
 use clap::ValueEnum;
-use shared::balance::Measure;
-use shared::wire::plan::{Objective, Proposal};
-use shared::wire::replication::PlanQuery;
+use dynamo_types::balance::Measure;
+use dynamo_types::wire::plan::{Objective, Proposal};
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::prelude::*;
 use crate::schema::change::{ChangeForm, Kind, describe};
@@ -185,7 +185,7 @@ impl Item for Candidate {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::plan::Change;
+    use dynamo_types::wire::plan::Change;
 
     use super::*;
     use crate::schema::sample;

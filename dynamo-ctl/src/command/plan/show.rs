@@ -1,8 +1,8 @@
 //! `plan show`: what committing would do.
 
 use dynamo_client::findings::background::describe;
-use shared::id::OperationId;
-use shared::wire::background::{BackgroundSettings, JobKind, Limit};
+use dynamo_types::id::OperationId;
+use dynamo_types::wire::background::{BackgroundSettings, JobKind, Limit};
 
 use crate::prelude::*;
 use crate::schema::operation::OperationForm;

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shared::balance::Measure;
-use shared::wire::balance::KeyTraffic;
-use shared::wire::clients::ClientId;
+use dynamo_types::balance::Measure;
+use dynamo_types::wire::balance::KeyTraffic;
+use dynamo_types::wire::clients::ClientId;
 
 use crate::prelude::*;
 use crate::staging::by_load::Rebalancing;

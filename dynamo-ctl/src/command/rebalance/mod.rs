@@ -4,8 +4,8 @@ mod hot_key;
 mod report;
 
 use clap::ValueEnum;
-use shared::balance::Measure;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::balance::Measure;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::app::consent::{announce, confirm_or_prompt};
 use crate::operation::{WaitArgs, exit_of, follow};

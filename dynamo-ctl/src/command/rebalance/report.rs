@@ -1,6 +1,6 @@
 //! Shows each node's load now and as predicted, the plan's cost, and what it cannot fix.
 
-use shared::balance::{Measure, NodeLoad};
+use dynamo_types::balance::{Measure, NodeLoad};
 
 use super::hot_key::{self, HotKey};
 use crate::prelude::*;

@@ -1,7 +1,7 @@
 //! Starts a repair or verify task on several nodes, and reports each outcome.
 
-use shared::wire::node::StoreIntegrity;
-use shared::wire::repair::{Task, TaskKind};
+use dynamo_types::wire::node::StoreIntegrity;
+use dynamo_types::wire::repair::{Task, TaskKind};
 
 use crate::cluster::partial::partial_failure;
 use crate::command::repair::integrity;

@@ -1,7 +1,7 @@
 //! What `repair verify` cannot find by reading records: discarded blocks, missing files and data loss.
 
 use dynamo_client::Observer;
-use shared::wire::node::{NodeReport, StoreIntegrity};
+use dynamo_types::wire::node::{NodeReport, StoreIntegrity};
 
 use crate::app::consent::announce;
 use crate::command::repair::scope::ScopeArgs;

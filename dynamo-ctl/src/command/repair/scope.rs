@@ -1,8 +1,8 @@
 //! The nodes, buckets and partitions that a repair covers.
 
-use shared::token::PartitionId;
-use shared::wire::cluster::{RingView, Status};
-use shared::wire::repair::Scope;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{RingView, Status};
+use dynamo_types::wire::repair::Scope;
 
 use crate::cluster::buckets::known;
 use crate::prelude::*;

@@ -1,6 +1,6 @@
 //! `repair start` and `repair verify`: each starts a task on the members.
 
-use shared::wire::repair::TaskKind;
+use dynamo_types::wire::repair::TaskKind;
 
 use crate::command::repair::begin::{TaskArgs, TaskRow, begin};
 use crate::command::repair::integrity;

@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use shared::wire::background::JobKind;
-use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
+use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
 use crate::command::repair::begin::{Outcome, TaskRow};
 use crate::operation::{POLL_TIMEOUT, WaitArgs, timeouts};
@@ -217,7 +217,7 @@ mod tests {
         assert_eq!(follow(&[vec![running.clone()], vec![]]).0, Outcome::Lost);
         let later = Task { started_ms: running.started_ms + 1, ..done };
         assert_eq!(follow(&[vec![running.clone()], vec![later]]).0, Outcome::Superseded);
-        let elsewhere = Scope { partition: Some(shared::token::PartitionId(1)), ..Scope::default() };
+        let elsewhere = Scope { partition: Some(dynamo_types::token::PartitionId(1)), ..Scope::default() };
         assert_eq!(follow(&[vec![Task { scope: elsewhere, ..running }]]).0, Outcome::Superseded);
     }
 

@@ -1,7 +1,7 @@
 //! `ring history`: lists past ring changes.
 
-use shared::wire::cluster::RingChange;
-use shared::wire::replication::ReplicationReport;
+use dynamo_types::wire::cluster::RingChange;
+use dynamo_types::wire::replication::ReplicationReport;
 
 use crate::prelude::*;
 use crate::schema::change::{ChangeForm, describe};

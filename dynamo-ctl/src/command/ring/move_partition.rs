@@ -1,10 +1,10 @@
 //! `ring move`: stages other owners for one partition.
 
 use clap::ArgGroup;
-use shared::token::{PartitionId, Token};
-use shared::wire::balance::{Assignment, LoadReport, Reassignment};
-use shared::wire::replication::PlanQuery;
-use shared::wire::status::Liveness;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::balance::{Assignment, LoadReport, Reassignment};
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::status::Liveness;
 
 use crate::args::data_args::Place;
 use crate::cluster::buckets::unknown_bucket;

@@ -1,8 +1,8 @@
 //! `ring owners`: shows a key's preference list.
 
-use shared::token::{PartitionId, Token};
-use shared::wire::cluster::{PartitionView, Phase, RingView};
-use shared::wire::status::Liveness;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::cluster::{PartitionView, Phase, RingView};
+use dynamo_types::wire::status::Liveness;
 
 use crate::args::data_args::Place;
 use crate::cluster::buckets::unknown_bucket;

@@ -1,6 +1,6 @@
 //! Reconstructs an earlier ring by undoing the changes in its history.
 
-use shared::wire::cluster::RingView;
+use dynamo_types::wire::cluster::RingView;
 
 use crate::prelude::*;
 

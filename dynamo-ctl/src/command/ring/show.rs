@@ -1,7 +1,7 @@
 //! `ring show`: shows ownership and moving partitions.
 
-use shared::token::{PartitionId, Partitions};
-use shared::wire::cluster::{PartitionView, Phase, RingView, Status};
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::cluster::{PartitionView, Phase, RingView, Status};
 
 use crate::command::ring::strip::strip;
 use crate::members::name_of;

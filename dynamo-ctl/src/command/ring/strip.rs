@@ -1,6 +1,6 @@
 //! Draws the token space, marking the partitions that are moving.
 
-use shared::wire::cluster::{PartitionView, Phase};
+use dynamo_types::wire::cluster::{PartitionView, Phase};
 
 /// Cells in a row.
 const ROW: usize = 64;

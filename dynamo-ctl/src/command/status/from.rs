@@ -1,9 +1,9 @@
 //! `status --from`: shows each node's own view of its peers, and its metadata version.
 
 use dynamo_client::{ClientError, census};
-use shared::wire::cluster::{ClusterView, NodeView};
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::status::Liveness;
+use dynamo_types::wire::cluster::{ClusterView, NodeView};
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::status::Liveness;
 
 use crate::prelude::*;
 use crate::text::aligned;

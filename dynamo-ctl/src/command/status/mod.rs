@@ -9,9 +9,9 @@ use dynamo_client::findings::background::Activity;
 use dynamo_client::findings::{Check, Diagnosis};
 use dynamo_client::health::PartitionHealth;
 use dynamo_client::zones::{Zone, ZoneLink};
-use shared::wire::cluster::{ClusterView, NodeView, Status as MemberStatus};
-use shared::wire::node::NodeReport;
-use shared::wire::operation::OperationState;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, Status as MemberStatus};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::operation::OperationState;
 
 use crate::cluster::checkup::profile;
 use crate::cluster::health::CUT_OFF;

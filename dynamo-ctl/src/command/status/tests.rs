@@ -7,16 +7,16 @@ use dynamo_client::Answers;
 use dynamo_client::Attempts;
 use dynamo_client::findings::{Criteria, Viewpoint};
 use dynamo_client::observe::Collector;
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::level::Durability;
-use shared::map::Member;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::cluster::{PartitionView, Phase, RingView};
-use shared::wire::control::Report;
-use shared::wire::node::PeerLink;
-use shared::wire::plan::{Change, Staged};
-use shared::wire::status::{Liveness, StoreStatus, Whoami};
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::Member;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::cluster::{PartitionView, Phase, RingView};
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::plan::{Change, Staged};
+use dynamo_types::wire::status::{Liveness, StoreStatus, Whoami};
 
 use super::*;
 use crate::output::Format;
@@ -62,7 +62,7 @@ pub(super) fn status(number: u64, uncompared: u32) -> NodeReport {
         state_version: Some(3),
         program: "0.1.0".into(),
         serial: None,
-        speaks: shared::wire::Protocol::NEWEST,
+        speaks: dynamo_types::wire::Protocol::NEWEST,
     };
     status.uptime_ms = 61_000;
     status.partitions_owned = 6;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use dynamo_client::Answers;
+use dynamo_types::wire::status::Whoami;
 use serde::Serialize;
-use shared::wire::status::Whoami;
 
 use crate::output::{Column, Document, Item, cell, or_dash};
 
@@ -74,7 +74,7 @@ impl Item for WaitingRow {
 mod tests {
     use std::net::SocketAddr;
 
-    use shared::id::{Boot, ClusterId, NodeId};
+    use dynamo_types::id::{Boot, ClusterId, NodeId};
 
     use super::*;
 
@@ -91,7 +91,7 @@ mod tests {
             state_version: None,
             program: "0.1.0".into(),
             serial: None,
-            speaks: shared::wire::Protocol::NEWEST,
+            speaks: dynamo_types::wire::Protocol::NEWEST,
         };
         let document = waiting(vec![(address, Ok(whoami.clone())), (address, Ok(whoami))]);
         assert_eq!(document.items.len(), 1);

@@ -80,8 +80,8 @@ fn row(link: &ZoneLink) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use dynamo_client::zones::Observation;
-    use shared::wire::status::Liveness;
-    use shared::wire::telemetry::{OtherSample, StateSample};
+    use dynamo_types::wire::status::Liveness;
+    use dynamo_types::wire::telemetry::{OtherSample, StateSample};
 
     use super::*;
 

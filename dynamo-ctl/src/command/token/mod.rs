@@ -6,11 +6,11 @@ use std::num::NonZeroU32;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use shared::map::ConflictPolicy;
-use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
-use shared::wire::admin::BucketExpects;
-use shared::wire::options::TokenOptions;
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::options::TokenOptions;
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use self::rate::{Rate, TokenSet};
 use crate::app::consent::{announce, confirm_or_prompt};
@@ -131,7 +131,7 @@ impl TokenIssue {
     async fn prepare_buckets(&self, app: &mut App, members: &Members) -> Result<(), Stop> {
         let map = members.map().await?;
         let missing: Vec<_> = self.bucket.iter().filter(|name| map.bucket_named(name).is_none()).collect();
-        let databases = shared::redis::default_buckets();
+        let databases = dynamo_types::redis::default_buckets();
         if let Some(name) = missing.iter().find(|name| !databases.contains(name)) {
             return Err(unknown_bucket(&map, name).into());
         }

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
-use shared::wire::options::TokenOptions;
+use dynamo_types::wire::options::TokenOptions;
 
 use crate::prelude::*;
 

@@ -4,8 +4,8 @@ mod update;
 
 use dynamo_client::conditional::{Operation, Precondition, TtlCondition};
 use dynamo_client::{Client, Failure, GetOptions, PutOptions};
-use shared::level::Durability;
-use shared::wire::trace::Trace as PlainTrace;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::trace::Trace as PlainTrace;
 
 use crate::args::condition;
 use crate::args::data_args::{KeyLocation, Place, Strictness, WriteArgs};

@@ -3,7 +3,7 @@
 use std::os::unix::ffi::OsStrExt;
 
 use dynamo_client::types::Operation;
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use crate::prelude::*;
 

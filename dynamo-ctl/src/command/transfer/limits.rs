@@ -1,6 +1,6 @@
 //! `transfer limit`, `pause` and `resume`: throttle the transfers of ring changes.
 
-use shared::wire::cluster::TransferLimits;
+use dynamo_types::wire::cluster::TransferLimits;
 
 use crate::prelude::*;
 use crate::schema::transfer::limits_line;

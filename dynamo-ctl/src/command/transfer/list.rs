@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::findings::background::Activity;
-use shared::wire::cluster::TransferLimits;
-use shared::wire::operation::{Transfer, TransferStage};
+use dynamo_types::wire::cluster::TransferLimits;
+use dynamo_types::wire::operation::{Transfer, TransferStage};
 
 use crate::members::name_of;
 use crate::output::Format;
@@ -246,7 +246,7 @@ impl Item for PairRow {
 
 #[cfg(test)]
 mod tests {
-    use shared::token::PartitionId;
+    use dynamo_types::token::PartitionId;
 
     use super::*;
     use crate::output::tests::captured;

@@ -3,8 +3,8 @@
 use dynamo_client::conditional::Precondition;
 use dynamo_client::types::{Contents, DataType, Element, Inspection, Operation};
 use dynamo_client::{Client, GetOptions};
-use shared::key::Value;
-use shared::wire::status::Liveness;
+use dynamo_types::key::Value;
+use dynamo_types::wire::status::Liveness;
 
 use super::read::{Source, TypedRead};
 use super::write::Target;

@@ -2,7 +2,7 @@
 
 use std::os::unix::ffi::OsStrExt;
 
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use crate::data::types::lines::{Lines, pairs};
 use crate::prelude::*;

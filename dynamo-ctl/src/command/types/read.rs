@@ -1,7 +1,7 @@
 //! Reads a key that has to be of one type.
 
 use dynamo_client::types::{Collection, Contents, DataType};
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use super::text::Text;
 use crate::args::data_args::{Place, ReadArgs};

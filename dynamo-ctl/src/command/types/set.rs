@@ -1,7 +1,7 @@
 //! `set add`, `remove`, `members`, `contains` and `count`.
 
 use dynamo_client::types::{DataType, Operation};
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use super::input::Input;
 use super::read::Source;

@@ -1,7 +1,7 @@
 //! A member, field or value in a row of output.
 
+use dynamo_types::key::Value;
 use serde::Serializer;
-use shared::key::Value;
 
 use crate::output::Format;
 use crate::prelude::*;

@@ -83,8 +83,8 @@ struct Finished {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::Protocol;
-    use shared::wire::control::{Command, Query, Report};
+    use dynamo_types::wire::Protocol;
+    use dynamo_types::wire::control::{Command, Query, Report};
 
     use crate::schema::sample::whoami;
     use crate::tests::fake::FakeCluster;

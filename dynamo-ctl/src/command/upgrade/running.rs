@@ -1,8 +1,8 @@
 //! Which release each member runs.
 
 use dynamo_client::{ClientError, census};
-use shared::wire::Protocol;
-use shared::wire::cluster::{NodeView, Program};
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::cluster::{NodeView, Program};
 
 use crate::app::App;
 use crate::members::Members;

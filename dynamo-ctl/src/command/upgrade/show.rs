@@ -95,8 +95,8 @@ impl Item for ReleaseRow {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::Protocol;
-    use shared::wire::control::{Query, Report};
+    use dynamo_types::wire::Protocol;
+    use dynamo_types::wire::control::{Query, Report};
 
     use crate::schema::sample::whoami;
     use crate::tests::fake::FakeCluster;

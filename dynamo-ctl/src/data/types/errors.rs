@@ -1,7 +1,7 @@
 //! Why an operation on a counter, set or map failed, and what to try.
 
 use dynamo_client::types::{DataType, Operation, OperationError, Updated};
-use shared::error::ErrorCode;
+use dynamo_types::error::ErrorCode;
 
 use crate::prelude::*;
 use crate::problem::StateAfter;

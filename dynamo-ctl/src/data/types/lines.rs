@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;
@@ -56,7 +56,7 @@ impl Lines {
             let item = |(number, record)| item(record).map_err(|why| format!("item {number}: {why}"));
             return (1..).zip(records).map(item).collect();
         }
-        let text = has_mark(input).then(|| shared::text::decode(input)).transpose();
+        let text = has_mark(input).then(|| dynamo_types::text::decode(input)).transpose();
         let text = text.map_err(|error| error.to_string())?;
         let text = text.as_ref().map_or(input, String::as_bytes);
         let end = if text.contains(&b'\n') { b'\n' } else { b'\r' };

@@ -2,7 +2,7 @@
 
 use dynamo_client::shell::quoted;
 use dynamo_client::types::{COUNTER_TOTALS_WARNING, DataType};
-use shared::wire::client::Got;
+use dynamo_types::wire::client::Got;
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;

@@ -3,8 +3,8 @@
 use dynamo_client::Client;
 use dynamo_client::conditional::{Expiry, TtlCondition};
 use dynamo_client::types::{Contents, ConvergentOptions, DataType, Operation, OperationError};
-use shared::key::Value;
-use shared::map::ConflictPolicy;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
 
 use crate::args::data_args::{KeyLocation, WriteArgs};
 use crate::cluster::buckets::{known, linearizable_buckets};

@@ -79,7 +79,7 @@ fn application_faults_are_named_first() {
     send(&fixture, "http", &large.replacen("cart", "large", 1));
     assert_eq!(fixture.json(0, "doctor --only rejected-requests")["notes"], 0, "a large value is no fault");
 
-    let oversized = http("PUT", "", &shop, &"x".repeat(shared::key::VALUE_BYTES_MAX + 1));
+    let oversized = http("PUT", "", &shop, &"x".repeat(dynamo_types::key::VALUE_BYTES_MAX + 1));
     let words = format!("{client} writes oversized values in bucket default");
     let found = fixture.first(Check::RejectedRequests, &words, repeat("http", &oversized));
     fixture.follow(&found, "value-too-long");

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, ValueEnum};
-use shared::quantity;
+use dynamo_types::quantity;
 use tokio::time::sleep;
 
 use super::DOCUMENTS;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use dynamo_testkit::machine::Machine;
-use shared::quantity;
+use dynamo_types::quantity;
 
 use super::rig::{CACHE_BYTES, Rig};
 use super::sessions::write_sessions;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use dynamo_testkit::machine::{Machine, set_disk_slow};
+use dynamo_types::quantity;
 use futures_util::future::try_join_all;
-use shared::quantity;
 
 use super::rig::{CACHE_BYTES, Rig};
 use super::traffic::{Traffic, get, key, send_all, set};

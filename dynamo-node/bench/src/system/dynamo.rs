@@ -4,14 +4,14 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 use dynamo_client::{Administrator, BatchWrite, Client, ConditionalOptions, GetOptions, Profile, PutOptions};
-use shared::context::Context;
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::map::ConflictPolicy;
-use shared::wire::admin::BucketExpects;
-use shared::wire::control::Command;
-use shared::wire::settings::BucketConfigPatch;
-use shared::wire::update::{Expiry, Operation, Version};
+use dynamo_types::context::Context;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::settings::BucketConfigPatch;
+use dynamo_types::wire::update::{Expiry, Operation, Version};
 
 use crate::BoxError;
 use crate::workload::{Change, KeyUsage};

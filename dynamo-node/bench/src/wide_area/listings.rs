@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use dynamo_client::{Client, KeysOptions, PutOptions};
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
 use futures_util::future::try_join_all;
-use shared::id::Name;
-use shared::key::{Key, Value};
 
 use super::{LOCAL_NODES, random_value};
 use crate::BoxError;

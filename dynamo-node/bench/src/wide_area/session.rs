@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::context::Context;
-use shared::id::Name;
-use shared::key::{Key, Value};
+use dynamo_types::context::Context;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
 
 use crate::BoxError;
 use crate::system::{http, redis};

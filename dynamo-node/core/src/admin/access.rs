@@ -1,12 +1,12 @@
 //! Creates and revokes access tokens. They are part of the cluster metadata, so every member accepts the same
 //! ones.
 
-use shared::error::Failure;
-use shared::id::Name;
-use shared::wire::access::{AccessToken, Grant, SecretHash};
-use shared::wire::admin::Done;
-use shared::wire::options::TokenOptions;
-use shared::wire::plan::Author;
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::wire::access::{AccessToken, Grant, SecretHash};
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::options::TokenOptions;
+use dynamo_types::wire::plan::Author;
 
 use super::refuse;
 use crate::metadata::ClusterState;

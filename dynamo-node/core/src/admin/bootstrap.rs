@@ -10,12 +10,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::{BucketId, Name, NodeId};
-use shared::map::Bucket;
-use shared::wire::Feature;
-use shared::wire::admin::{Done, Init, InitMember};
-use shared::wire::protocol::Protocol;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, Name, NodeId};
+use dynamo_types::map::Bucket;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::admin::{Done, Init, InitMember};
+use dynamo_types::wire::protocol::Protocol;
 
 use crate::context::Context;
 use crate::ids::{CallId, OpId};
@@ -384,7 +384,7 @@ fn initial_metadata(
 
 fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
     let refuse = |reason: String| Err(Failure::Refused { reason });
-    let max = shared::key::VALUE_BYTES_MAX as u64;
+    let max = dynamo_types::key::VALUE_BYTES_MAX as u64;
     if init.value_bytes_max == 0 || init.value_bytes_max > max {
         return refuse(format!(
             "invalid value limit of {} bytes: must be between 1 and {max}",

@@ -6,13 +6,13 @@
 //!
 //! R+W<=N is allowed. Warning about it is left to the caller.
 
-use shared::error::Failure;
-use shared::id::{BucketId, Name};
-use shared::map::ConflictPolicy;
-use shared::wire::Feature;
-use shared::wire::admin::{BucketExpects, Done};
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
-use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::admin::{BucketExpects, Done};
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use super::refuse;
 use crate::entropy::Entropy;
@@ -182,11 +182,11 @@ fn check(state: &ClusterState, patch: &BucketConfigPatch) -> Result<(), Failure>
 #[cfg(test)]
 mod tests {
 
-    use shared::id::ClusterId;
-    use shared::level::Durability;
-    use shared::map::{Bucket, SIBLINGS_MAX_MOST};
-    use shared::quorum::Quorum;
-    use shared::token::Partitions;
+    use dynamo_types::id::ClusterId;
+    use dynamo_types::level::Durability;
+    use dynamo_types::map::{Bucket, SIBLINGS_MAX_MOST};
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::token::Partitions;
 
     use super::*;
     use crate::metadata::InitialState;

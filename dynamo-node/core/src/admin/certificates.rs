@@ -2,10 +2,10 @@
 //!
 //! The transport enforces them. A revocation is permanent: the holder needs a new certificate.
 
-use shared::error::Failure;
-use shared::wire::admin::{Done, RevokedCertificate};
-use shared::wire::cluster::Revoked;
-use shared::wire::plan::Author;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::{Done, RevokedCertificate};
+use dynamo_types::wire::cluster::Revoked;
+use dynamo_types::wire::plan::Author;
 
 use super::refuse;
 use crate::metadata::ClusterState;

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use shared::error::Failure;
-use shared::id::Name;
-use shared::key::VALUE_BYTES_MAX;
-use shared::map::SIBLINGS_MAX_MOST;
-use shared::wire::admin::Done;
-use shared::wire::plan::Author;
-use shared::wire::settings::ClusterConfig;
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::key::VALUE_BYTES_MAX;
+use dynamo_types::map::SIBLINGS_MAX_MOST;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::plan::Author;
+use dynamo_types::wire::settings::ClusterConfig;
 
 use super::refuse;
 use crate::metadata::ClusterState;
@@ -120,7 +120,8 @@ fn check(state: &ClusterState, after: &ClusterConfig) -> Result<(), Failure> {
             "invalid value limit of {value_bytes_max} bytes: must be between 1 and {VALUE_BYTES_MAX}"
         ));
     }
-    let own = |bucket: &&shared::map::Bucket| bucket.value_bytes_max.is_some_and(|own| own > value_bytes_max);
+    let own =
+        |bucket: &&dynamo_types::map::Bucket| bucket.value_bytes_max.is_some_and(|own| own > value_bytes_max);
     if let Some(bucket) = state.buckets.values().find(own) {
         let reason = format!("bucket {} allows values larger than {value_bytes_max} bytes", bucket.name);
         return refuse(reason);

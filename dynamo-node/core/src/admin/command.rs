@@ -1,10 +1,10 @@
 //! Applies a [`Command`] to the cluster metadata. A new metadata command needs an arm in both functions.
 
-use shared::error::Failure;
-use shared::wire::admin::Done;
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Author;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Author;
 
 use super::{access, buckets, certificates, cluster, staging, upgrade};
 use crate::context::Context;

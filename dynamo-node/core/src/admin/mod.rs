@@ -20,7 +20,7 @@ pub(crate) mod staging;
 pub(crate) mod stall;
 mod upgrade;
 
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 fn refuse<T>(reason: impl std::fmt::Display) -> Result<T, Failure> {
     Err(Failure::Refused { reason: format!("{reason}; nothing was changed") })

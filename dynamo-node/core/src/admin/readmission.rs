@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::wire::cluster::Program;
-use shared::wire::operation::Operation;
-use shared::wire::plan::Change;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::operation::Operation;
+use dynamo_types::wire::plan::Change;
 
 use crate::context::Context;
 use crate::interface::message::NodeInfo;

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::cluster::Phase;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::Phase;
 
 use super::readmission::Readmission;
 use super::stall::Stalls;

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use shared::id::{Name, NodeId};
-use shared::wire::plan::Change;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::plan::Change;
 
 use super::plan;
 use super::staging::{Base, Observations};

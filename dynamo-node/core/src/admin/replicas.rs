@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::map::Bucket;
-use shared::quorum::Quorum;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::map::Bucket;
+use dynamo_types::quorum::Quorum;
 
 use crate::metadata::ClusterState;
 

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::error::Failure;
-use shared::id::{NodeId, OperationId};
-use shared::wire::admin::Commit;
-use shared::wire::balance::StagedReassignment;
-use shared::wire::plan::{Author, Blocker, Change, Plan, Staged};
-use shared::wire::replication::{PlanQuery, StagedReplicas};
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, OperationId};
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::balance::StagedReassignment;
+use dynamo_types::wire::plan::{Author, Blocker, Change, Plan, Staged};
+use dynamo_types::wire::replication::{PlanQuery, StagedReplicas};
+use dynamo_types::wire::status::Liveness;
 
 use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
 use super::recovery::{Recovery, has_majority};

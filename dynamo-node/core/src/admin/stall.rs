@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::cluster::Phase;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Phase;
 
 use super::rebalance::is_idle_joiner;
 use super::recovery::{Recovery, has_majority};

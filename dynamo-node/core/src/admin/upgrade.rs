@@ -3,12 +3,12 @@
 //! Until then the cluster uses only features of the older protocol. Afterwards an older release can neither
 //! join nor open a member's store.
 
-use shared::error::Failure;
-use shared::id::{Name, NodeId};
-use shared::wire::admin::Done;
-use shared::wire::cluster::Program;
-use shared::wire::plan::Change;
-use shared::wire::protocol::Protocol;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::protocol::Protocol;
 
 use crate::context::Context;
 use crate::metadata::{ClusterState, Status};

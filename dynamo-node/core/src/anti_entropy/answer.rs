@@ -1,7 +1,7 @@
 //! The stateless responder of an anti-entropy exchange.
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::descent::{SPANS_MAX, children};
 use crate::context::Context;

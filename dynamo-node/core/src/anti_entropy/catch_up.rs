@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::exchange::{Exchange, Plan};
 use super::{AntiEntropy, roots_per_message};

@@ -19,10 +19,10 @@ mod schedule;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::PartitionId;
-use shared::wire::repair::{Comparison, Round};
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::repair::{Comparison, Round};
 
 use crate::context::Context;
 use crate::flow_control::backoff::Backoff;

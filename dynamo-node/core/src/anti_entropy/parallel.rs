@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::AntiEntropy;
 use super::exchange::Exchange;

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::repair::Round;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::repair::Round;
 
 use crate::context::Context;
 use crate::interface::exchange::{Compared, ExchangeProgress, Purpose, Verdict};

@@ -1,6 +1,6 @@
 //! The reasons for which a node refuses a request as `busy`. Nothing was written.
 
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 use crate::context::Context;
 use crate::store::NO_MEMORY;

@@ -5,10 +5,10 @@ pub(crate) mod pacing;
 
 use std::collections::VecDeque;
 
-use shared::error::Failure;
-use shared::id::{Boot, NodeId};
-use shared::wire::rpc::{Answer, Response};
-use shared::wire::status::Counters;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::rpc::{Answer, Response};
+use dynamo_types::wire::status::Counters;
 use smallvec::SmallVec;
 
 use self::pacing::{Admission, Priority, Throttle};

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::Feature;
-use shared::wire::rpc::Answer;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::rpc::Answer;
 
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};

@@ -2,8 +2,8 @@
 //!
 //! Every queue and hop deducts its wait from the request's timeout, so zero means that it is too late.
 
-use shared::id::NodeId;
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::rpc::{Request, Verb};
 
 use super::forward::put_of;
 use super::update::is_update;

@@ -1,7 +1,7 @@
 //! Admits a request, and chooses between forwarding it, queueing it for its key and starting it.
 
-use shared::error::Failure;
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::rpc::{Request, Verb};
 
 use super::deadline::{deadline_of, is_late};
 use super::duplicates::Arrival;

@@ -4,12 +4,12 @@
 //! forwarded one hop at most. Any owner may coordinate a plain get or put, so it goes to the nearest,
 //! unless the put takes turns with updates (rule P19).
 
-use shared::error::{Failure, Outcome};
-use shared::id::NodeId;
-use shared::wire::client;
-use shared::wire::frame::Traffic;
-use shared::wire::rpc::{Request, Response, Stamping, Verb};
-use shared::wire::trace::Traced;
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::client;
+use dynamo_types::wire::frame::Traffic;
+use dynamo_types::wire::rpc::{Request, Response, Stamping, Verb};
+use dynamo_types::wire::trace::Traced;
 
 use super::deadline::left_ms;
 use super::order::POLL_MS;
@@ -333,7 +333,7 @@ impl Forward {
 
     /// `None` unless the request is a put.
     fn value_bytes(&self) -> Option<usize> {
-        put_of(&self.request.verb).map(|put| put.value.as_ref().map_or(0, shared::key::Value::len))
+        put_of(&self.request.verb).map(|put| put.value.as_ref().map_or(0, dynamo_types::key::Value::len))
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {

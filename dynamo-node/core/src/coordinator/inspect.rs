@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::client;
-use shared::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, TtlChange};
-use shared::wire::rpc::Answer;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::client;
+use dynamo_types::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, TtlChange};
+use dynamo_types::wire::rpc::Answer;
 
 use super::reading::shown;
 use super::{Event, RequestParams, Step};

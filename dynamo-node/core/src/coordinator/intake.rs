@@ -1,11 +1,11 @@
 //! Turns a client's put into a write: verifies its context, clamps its time and sets the record's size
 //! limits.
 
-use shared::error::Failure;
-use shared::id::{NodeId, RequestId};
-use shared::wire::client;
-use shared::wire::conflict::Circumstances;
-use shared::wire::rpc::Stamping;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::wire::client;
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::rpc::Stamping;
 
 use super::ranking::stamp_of;
 use super::settings::Settings;

@@ -30,10 +30,10 @@ mod update;
 
 use std::collections::BTreeSet;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::rpc::Response;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::rpc::Response;
 
 use crate::collections::in_flight::InFlight;
 use crate::context::busy::Busy;

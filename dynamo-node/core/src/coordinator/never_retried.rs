@@ -3,7 +3,7 @@
 //! The client must confirm that it sent the put once and got the response, and this node must have
 //! coordinated it without forwarding. If either is unknown the id is kept, which is always safe.
 
-use shared::id::RequestId;
+use dynamo_types::id::RequestId;
 
 use crate::collections::small::SmallSet;
 

@@ -1,7 +1,7 @@
 //! The common interface of the per-request state machines.
 
-use shared::error::Failure;
-use shared::wire::rpc::{Request, Stamping, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::rpc::{Request, Stamping, Verb};
 
 use super::confirm::Confirm;
 use super::deadline::deadline_of;

@@ -3,8 +3,8 @@
 //! Replicas report a higher stamp with their acknowledgement. It may belong to a write that was acknowledged before this one began, so the
 //! write is repeated above the highest stamp of its quorum. Whatever outranks that second round is concurrent, so there is no third.
 
-use shared::map::ConflictPolicy;
-use shared::wire::rpc::Stamping;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::rpc::Stamping;
 
 use super::intake::RequestIdentity;
 use crate::context::Context;

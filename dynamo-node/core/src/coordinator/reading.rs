@@ -1,8 +1,8 @@
 //! Converts a merged record into a client's response.
 
-use shared::error::Failure;
-use shared::wire::client::{self, Got};
-use shared::wire::types::DataType;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::client::{self, Got};
+use dynamo_types::wire::types::DataType;
 
 use crate::context::Context;
 use crate::record::row::Row;

@@ -1,7 +1,7 @@
 //! Refuses the clients of a node that may have been declared lost (rule P12).
 
-use shared::error::Failure;
-use shared::wire::rpc::Verb;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::rpc::Verb;
 
 use crate::context::Context;
 use crate::interface::effect::{Departure, Service};

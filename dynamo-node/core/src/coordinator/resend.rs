@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::context::Context;
 use crate::ids::OpId;

@@ -1,10 +1,10 @@
 //! Resolves a request's settings: its own override the bucket's, which override the cluster's.
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::level::Durability;
-use shared::map::{Bucket, ConflictPolicy};
-use shared::wire::update::Convergent;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ConflictPolicy};
+use dynamo_types::wire::update::Convergent;
 
 use crate::metadata::ClusterState;
 use crate::metadata::quorums::Quorums;

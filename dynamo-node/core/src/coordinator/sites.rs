@@ -1,8 +1,8 @@
 //! The requests that a cluster with local quorums refuses before it starts them (rule P20).
 
-use shared::error::{ErrorCode, Failure};
-use shared::id::NodeId;
-use shared::wire::rpc::Verb;
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::rpc::Verb;
 
 use crate::context::Context;
 use crate::record::row::Row;

@@ -1,9 +1,9 @@
 //! Tracks a write's targets, acknowledgements and quorum, over two replica lists while the partition moves
 //! (rule P14).
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::frame::Traffic;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::frame::Traffic;
 use smallvec::SmallVec;
 
 use super::settings::Settings;

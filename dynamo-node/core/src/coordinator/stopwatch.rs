@@ -1,9 +1,9 @@
 //! Times an operation for the latency metrics.
 
-use shared::error::{Failure, Outcome};
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::rpc::Answer;
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::rpc::Answer;
 
 use crate::context::Context;
 use crate::interface::measure::{Ending, Kind, Measure};

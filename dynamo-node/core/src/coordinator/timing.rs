@@ -3,8 +3,8 @@
 //! An operation runs in rounds. A round ends with the response that makes it send again or answer, and only
 //! that response's disk time counts: the other replicas worked in parallel.
 
-use shared::id::NodeId;
-use shared::wire::slowlog::Timing;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::slowlog::Timing;
 
 use super::Event;
 use crate::context::Context;

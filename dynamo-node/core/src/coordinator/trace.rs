@@ -5,12 +5,12 @@
 
 use std::fmt;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::client::ClockEntry;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::client::ClockEntry;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
 use crate::context::{Caller, Context};
 use crate::interface::message::{Held, ReadValidity};

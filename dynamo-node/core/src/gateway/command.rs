@@ -1,13 +1,13 @@
 //! Commands on one key, as an optional read followed by an optional write.
 
-use shared::context::Context;
-use shared::id::BucketId;
-use shared::key::{Key, Value};
-use shared::map::ConflictPolicy;
-use shared::wire::client::{Got, Put};
-use shared::wire::rpc::{Origin, Stamping};
-use shared::wire::update::Contents;
-pub use shared::wire::update::{Expiry, TtlCondition as Condition};
+use dynamo_types::context::Context;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{Got, Put};
+use dynamo_types::wire::rpc::{Origin, Stamping};
+use dynamo_types::wire::update::Contents;
+pub use dynamo_types::wire::update::{Expiry, TtlCondition as Condition};
 
 use crate::version::Actor;
 

@@ -1,7 +1,7 @@
 //! Decides whether to retry a request, and which result its client gets.
 
-use shared::error::{Failure, Outcome};
-use shared::wire::rpc::{Answer, Request, Response, Stamping, Verb};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 
 use crate::interface::input::Intake;
 

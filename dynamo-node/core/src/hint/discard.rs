@@ -4,9 +4,9 @@
 //! deleted only when W of them have synced it. The absent node later gets it by anti-entropy (rule P7).
 //! Deleting unconfirmed hints can lose data and must be requested explicitly.
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::hint::HintDrop;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::hint::HintDrop;
 
 use crate::context::Context;
 use crate::record::row::Row;

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::Partitions;
-use shared::wire::Feature;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::Feature;
 
 use super::discard::Discard;
 use super::slow_start::SlowStart;

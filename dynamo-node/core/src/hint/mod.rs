@@ -13,8 +13,8 @@ mod task;
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::level::Durability;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
 
 use crate::context::{Context, HintGeneration};
 use crate::flow_control::backoff::Backoff;

@@ -1,6 +1,6 @@
 //! What this node tracks about the hints for one owner.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::discard::Discard;
 use super::handoff::Handoff;

@@ -1,8 +1,8 @@
 //! Handles administrative requests about hints, and reports their status.
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::hint::{HintsKept, HintsView};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::hint::{HintsKept, HintsView};
 
 use super::{Discard, Handoff, Hints};
 use crate::context::Context;

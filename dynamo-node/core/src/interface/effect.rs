@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 
-use shared::id::NodeId;
-use shared::wire::admin::{AdminResult, Done};
-use shared::wire::control::QueryResult;
-use shared::wire::rpc::Response;
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::{AdminResult, Done};
+use dynamo_types::wire::control::QueryResult;
+use dynamo_types::wire::rpc::Response;
+use dynamo_types::wire::status::Liveness;
 
 use crate::ids::CallId;
 use crate::interface::measure::Measure;
@@ -63,7 +63,7 @@ pub enum Notice {
     CaughtUp,
     /// This node lost data in these partitions, and had no intact replica to rebuild them from, or it took them over from
     /// owners that were all lost, or it dropped a corrupt record. Published before the node state stops recording the loss.
-    Unrecovered(Vec<shared::token::PartitionId>),
+    Unrecovered(Vec<dynamo_types::token::PartitionId>),
     /// All hints for a node were delivered.
     HandoffDone { node: NodeId },
     /// This node has been removed from the cluster.

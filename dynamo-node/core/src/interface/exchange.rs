@@ -1,8 +1,8 @@
 //! The requests that other modules make of anti-entropy, and their results.
 
-use shared::id::{BucketId, NodeId};
-use shared::token::PartitionId;
-use shared::wire::repair::ComparisonPurpose;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::repair::ComparisonPurpose;
 
 /// The reason for an anti-entropy exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,13 +1,13 @@
 //! The core's inputs: every event that a node handles.
 
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::level::Durability;
-use shared::token::Token;
-use shared::wire::control::{Command, Query};
-use shared::wire::plan::Author;
-use shared::wire::rpc::{Request, Verb};
-use shared::wire::trace::Traced;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
+use dynamo_types::token::Token;
+use dynamo_types::wire::control::{Command, Query};
+use dynamo_types::wire::plan::Author;
+use dynamo_types::wire::rpc::{Request, Verb};
+use dynamo_types::wire::trace::Traced;
 
 use crate::ids::{CallId, ShardCount, ShardId};
 use crate::interface::load::Load;

@@ -1,8 +1,8 @@
 //! Metric events of operations. The daemon aggregates them.
 
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
-use shared::wire::slowlog::Timing;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::slowlog::Timing;
 
 use crate::record::row::Row;
 
@@ -60,7 +60,7 @@ pub enum Measure {
     },
     /// A proposer answered a request.
     Conditional {
-        bucket: shared::id::BucketId,
+        bucket: dynamo_types::id::BucketId,
         decision: Decision,
         /// Whether it waited for an earlier round.
         was_queued: bool,

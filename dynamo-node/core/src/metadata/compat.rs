@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use shared::compat::settings::{BucketOptions, Tuning};
-use shared::id::BucketId;
-use shared::wire::background::BackgroundSettings;
-use shared::wire::settings::{BucketConfig, ClusterConfig};
-use shared::wire::types::CollectionLimits;
+use dynamo_types::compat::settings::{BucketOptions, Tuning};
+use dynamo_types::id::BucketId;
+use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::wire::types::CollectionLimits;
 
 use super::ClusterState;
 

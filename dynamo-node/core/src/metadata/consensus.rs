@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dynamo_types::id::NodeId;
 use serde::{Deserialize, Serialize};
-use shared::id::NodeId;
 
 use super::{ClusterState, VersionId};
 use crate::ids::OpId;

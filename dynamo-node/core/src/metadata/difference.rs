@@ -1,7 +1,7 @@
 //! Describes what an administrator changed from one metadata version to the next, for a node that did not get the command.
 
-use shared::map::ConflictPolicy;
-use shared::wire::plan::Change;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::plan::Change;
 
 use super::ClusterState;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::operation::Operation;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::operation::Operation;
 
 use super::transition::Transition;
 use super::{ClusterState, Member};

@@ -3,7 +3,7 @@
 //! Quorums are counted within each site, so fences and sources are too. Nobody waits for a member that was declared
 //! lost, because the others no longer listen to it.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::transition::Transition;
 use super::{ClusterState, Status};

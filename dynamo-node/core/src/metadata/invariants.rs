@@ -1,6 +1,6 @@
 //! What holds for every metadata version, and from one version to any later one.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{ClusterState, Status};
 

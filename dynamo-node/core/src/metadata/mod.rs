@@ -21,21 +21,21 @@ pub mod transition;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use dynamo_types::id::{BucketId, ClusterId, Name, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::{Bucket, ClusterMap, ConflictPolicy, SIBLINGS_MAX};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::access::{AccessToken, SecretHash};
+use dynamo_types::wire::balance::{PartitionLoad, StagedReassignment};
+use dynamo_types::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
+use dynamo_types::wire::operation::Operation;
+use dynamo_types::wire::options::TokenOptions;
+use dynamo_types::wire::plan::Staged;
+use dynamo_types::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
+use dynamo_types::wire::settings::Declarations;
+use dynamo_types::wire::types::CollectionLimits;
 use serde::{Deserialize, Serialize};
-use shared::id::{BucketId, ClusterId, Name, NodeId};
-use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, ConflictPolicy, SIBLINGS_MAX};
-use shared::quorum::Quorum;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::access::{AccessToken, SecretHash};
-use shared::wire::balance::{PartitionLoad, StagedReassignment};
-use shared::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
-use shared::wire::operation::Operation;
-use shared::wire::options::TokenOptions;
-use shared::wire::plan::Staged;
-use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
-use shared::wire::settings::Declarations;
-use shared::wire::types::CollectionLimits;
 
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
@@ -408,7 +408,7 @@ impl ClusterState {
 
     /// The part of the metadata that clients may see.
     pub fn to_map(&self) -> ClusterMap {
-        let member = |member: &Member| shared::map::Member {
+        let member = |member: &Member| dynamo_types::map::Member {
             name: member.name.clone(),
             address: member.address,
             zone: member.zone.clone(),

@@ -8,12 +8,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{Phase, RingChange};
+use dynamo_types::wire::{Feature, Protocol};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::cluster::{Phase, RingChange};
-use shared::wire::{Feature, Protocol};
 
 use super::transition::Moving;
 use crate::ring::Ring;
@@ -201,9 +201,9 @@ pub(super) fn deserialize<'de, T: Pack, D: Deserializer<'de>>(from: D) -> Result
 
 #[cfg(test)]
 mod tests {
+    use dynamo_types::wire::protocol::{decode_from, encode_for};
     use proptest::collection::{btree_map, vec};
     use proptest::prelude::*;
-    use shared::wire::protocol::{decode_from, encode_for};
 
     use super::super::quorums::tests::state;
     use super::*;

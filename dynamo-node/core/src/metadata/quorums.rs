@@ -6,10 +6,10 @@
 //! The guarantees do not cover a request with a lower `r` or `w` of its own: during a ring change or after a
 //! restart, it may reach only a stale replica. Nor does raising W affect earlier writes.
 
-use shared::id::{BucketId, NodeId};
-use shared::map::{Bucket, ConflictPolicy};
-use shared::quorum::{NotAQuorum, Quorum};
-use shared::wire::Feature;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::map::{Bucket, ConflictPolicy};
+use dynamo_types::quorum::{NotAQuorum, Quorum};
+use dynamo_types::wire::Feature;
 
 use super::ClusterState;
 
@@ -150,9 +150,9 @@ impl ClusterState {
 #[cfg(test)]
 pub(super) mod tests {
 
-    use shared::id::ClusterId;
-    use shared::level::Durability;
-    use shared::token::Partitions;
+    use dynamo_types::id::ClusterId;
+    use dynamo_types::level::Durability;
+    use dynamo_types::token::Partitions;
 
     use super::*;
     use crate::metadata::InitialState;

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::id::{NodeId, OperationId};
+use dynamo_types::wire::replication::{ReplicasChange, ReplicationReport, StagedReplicas};
 use serde::{Deserialize, Serialize};
-use shared::id::{NodeId, OperationId};
-use shared::wire::replication::{ReplicasChange, ReplicationReport, StagedReplicas};
 
 use super::ClusterState;
 

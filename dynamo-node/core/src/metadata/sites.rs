@@ -3,8 +3,8 @@
 //! Each zone is a site. A replica list has N owners from every site, grouped in the order of the zones' names. Without
 //! local quorums, the whole cluster is one site.
 
-use shared::id::{BucketId, Name, NodeId};
-use shared::wire::Feature;
+use dynamo_types::id::{BucketId, Name, NodeId};
+use dynamo_types::wire::Feature;
 
 use super::ClusterState;
 

@@ -1,8 +1,8 @@
 //! A plan that declares members lost supersedes the running operation, in one metadata version (rule P14).
 
-use shared::id::NodeId;
-use shared::wire::cluster::Phase;
-use shared::wire::operation::{Operation, OperationState};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Phase;
+use dynamo_types::wire::operation::{Operation, OperationState};
 
 use super::transition::PlannedChange;
 use super::{ClusterState, OPERATIONS_KEPT, Status};

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, OperationId, PlanId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{Phase, RingChange};
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::plan::{Author, Change};
 use serde::{Deserialize, Serialize};
-use shared::error::Failure;
-use shared::id::{NodeId, OperationId, PlanId};
-use shared::token::PartitionId;
-use shared::wire::cluster::{Phase, RingChange};
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::plan::{Author, Change};
 
 use super::{CHANGES_KEPT, ClusterState, FORMER_LISTS_KEPT, Member, OPERATIONS_KEPT, Status, packed};
 use crate::ring::Ring;

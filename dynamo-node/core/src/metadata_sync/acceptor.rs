@@ -1,6 +1,6 @@
 //! The Paxos acceptor for the next metadata version. It syncs each promise and acceptance before responding.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::durable_state::DurableState;
 use crate::context::Context;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::metadata::ClusterState;
 use crate::metadata::consensus::{Ballot, VoterSet};

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::storage_id;
 use crate::context::Context;

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::wire::cluster::Program;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Program;
 
 use super::learning::eviction_notice;
 use crate::context::Context;

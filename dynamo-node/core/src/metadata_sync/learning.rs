@@ -5,8 +5,8 @@
 
 use std::net::SocketAddr;
 
-use shared::id::NodeId;
-use shared::wire::plan::Change;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::plan::Change;
 
 use crate::context::Context;
 use crate::interface::effect::Effect;

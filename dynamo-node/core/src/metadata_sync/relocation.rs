@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::context::Context;
 use crate::metadata::ClusterState;

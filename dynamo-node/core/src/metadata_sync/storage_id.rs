@@ -15,7 +15,7 @@
 //! could never decide anything again. If a whole majority has lost them, the proposer must also hear from every
 //! joiner. An earlier decision is then missed only if no member has it any more.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::durable_state::DurableState;
 use crate::context::Context;

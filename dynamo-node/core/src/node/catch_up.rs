@@ -1,6 +1,6 @@
 //! Starts and completes catch-up after a restart or data loss (rule P7).
 
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use super::{Caller, Effects, Members, Node, Notice, Now, Purger, cx, view};
 use crate::interface::exchange::{ExchangeResult, Purpose};

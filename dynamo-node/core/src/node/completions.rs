@@ -1,7 +1,7 @@
 //! Routes store completions to the modules that wait for them.
 
-use shared::error::Failure;
-use shared::level::Durability;
+use dynamo_types::error::Failure;
+use dynamo_types::level::Durability;
 
 use super::{Effects, Node, Notice, Now, Purger, Reply, Ticket, cx, view};
 use crate::interface::message::Body;

@@ -1,11 +1,11 @@
 //! Routes queries and commands, and samples the progress that operators see.
 
-use shared::error::Failure;
-use shared::wire::admin::Done;
-use shared::wire::background::BackgroundStatus;
-use shared::wire::control::{Command, Query};
-use shared::wire::node::NodeReport;
-use shared::wire::plan::Author;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::background::BackgroundStatus;
+use dynamo_types::wire::control::{Command, Query};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::plan::Author;
 
 use super::{Node, cx, view};
 use crate::ids::CallId;

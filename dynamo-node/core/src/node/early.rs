@@ -2,7 +2,7 @@
 //!
 //! Other messages from a non-member are dropped and resent. A forwarded request is not, so its outcome would be unknown.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{Effects, Node, Now, cx, view};
 use crate::coordinator::deadline::left_ms;

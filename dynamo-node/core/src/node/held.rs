@@ -2,7 +2,7 @@
 //!
 //! The check usually takes one round trip. If all running nodes have just started, a refusal would use up a client's retries.
 
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::wire::rpc::{Request, Verb};
 
 use crate::config::Config;
 use crate::ids::CallId;

@@ -1,6 +1,6 @@
 //! Handles startup, the adoption of a metadata version, and removal from the cluster.
 
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 use super::{
     AntiEntropy, Arc, ClusterMetadata, Coordinator, Effects, Hints, Learning, Node, Notice, Now, Proposals,

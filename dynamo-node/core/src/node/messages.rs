@@ -1,7 +1,7 @@
 //! Routes messages from peers, and from this node to itself.
 
-use shared::id::{Boot, NodeId};
-use shared::token::PartitionId;
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::token::PartitionId;
 
 use super::progress::{StoreWrites, progress};
 use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, view};

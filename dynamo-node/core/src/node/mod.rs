@@ -23,9 +23,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::{Boot, NodeId};
-use shared::wire::status::Counters;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::status::Counters;
 
 use crate::admin::bootstrap::Bootstrap;
 use crate::admin::proposals::witness::Witness;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{Effects, Node, Notice, Now, cx, known, view};
 use crate::durable::EvictionNotice;

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::rpc::Request;
-use shared::wire::status::Counters;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::rpc::Request;
+use dynamo_types::wire::status::Counters;
 
 use super::held::{HeldRequest, HeldRequests};
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::id::{Boot, Name, NodeId};
+use dynamo_types::id::{Boot, Name, NodeId};
 
 use crate::context::Context;
 use crate::interface::effect::{Effect, Notice};

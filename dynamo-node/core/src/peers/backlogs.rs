@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::interface::message::Backlog;
 use crate::time::Instant;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::LivenessTable;
 use crate::context::Context;

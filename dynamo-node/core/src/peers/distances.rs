@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::wire::rpc::FAR_RTT_US;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::rpc::FAR_RTT_US;
 
 /// Bounds every timeout that is derived from a round-trip time.
 const ROUND_TRIP_MAX_MS: u64 = 2_000;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{Boot, NodeId};
+use dynamo_types::id::{Boot, NodeId};
 
 /// Each peer's highest known boot number, with its incarnation id.
 #[derive(Debug, Default)]

@@ -8,8 +8,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{Boot, NodeId};
-use shared::wire::status::Liveness;
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::status::Liveness;
 
 use super::Distances;
 use super::timeouts::Timeouts;

@@ -40,9 +40,9 @@ pub(crate) use waiting::WaitingNodes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::wire::cluster::Program;
-use shared::wire::frame::Traffic;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::frame::Traffic;
 
 use crate::context::Context;
 use crate::interface::effect::{Departure, Service};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::NodeId;
-use shared::wire::Feature;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::Feature;
 
 use super::Members;
 use super::responses::Subject;

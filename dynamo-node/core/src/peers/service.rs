@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::metadata::ClusterState;
 use crate::time::Instant;

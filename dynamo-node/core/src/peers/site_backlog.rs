@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::Members;
 use crate::context::Context;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::interface::message::NodeInfo;
 use crate::time::Instant;

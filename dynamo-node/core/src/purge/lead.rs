@@ -12,8 +12,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use crate::context::Context;
 use crate::ids::OpId;

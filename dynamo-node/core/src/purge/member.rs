@@ -1,9 +1,9 @@
 //! The stateless participant in tombstone collection: advances its epoch, reports its records and purges on
 //! request.
 
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
 
 use crate::context::Context;
 use crate::interface::message::{Body, PurgeMessage};

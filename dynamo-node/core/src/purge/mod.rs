@@ -16,10 +16,10 @@ mod quarantine;
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::node::PurgeBlocker;
-use shared::wire::repair::{HeldUp, Reaping};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::node::PurgeBlocker;
+use dynamo_types::wire::repair::{HeldUp, Reaping};
 
 use crate::context::Context;
 use crate::interface::message::PurgeMessage;

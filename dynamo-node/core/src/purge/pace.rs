@@ -3,7 +3,7 @@
 //! Each purge outdates the records that are queued on a link, and their senders queue them again. If purges follow each
 //! other faster than that queue drains, no record ever arrives in time.
 
-use shared::wire::status::Counters;
+use dynamo_types::wire::status::Counters;
 
 /// The longest pause between rounds, in doublings of their interval.
 const DOUBLINGS_MAX: u32 = 5;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use crate::context::Context;
 use crate::interface::effect::Notice;

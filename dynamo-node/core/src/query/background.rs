@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::{Name, NodeId};
-use shared::token::PartitionId;
-use shared::wire::background::{BackgroundStatus, Job, JobKind, Limit};
-use shared::wire::cluster::Phase;
-use shared::wire::node::NodeReport;
-use shared::wire::operation::TransferStage;
-use shared::wire::repair::{Task, TaskKind};
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
+use dynamo_types::wire::cluster::Phase;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::operation::TransferStage;
+use dynamo_types::wire::repair::{Task, TaskKind};
 
 use super::cluster::bytes_per_partition;
 use super::meter::Reading;

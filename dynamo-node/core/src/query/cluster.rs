@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{Name, NodeId};
-use shared::token::PartitionId;
-use shared::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Status as ReportedStatus};
-use shared::wire::operation::Operation;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Status as ReportedStatus};
+use dynamo_types::wire::operation::Operation;
 
 use crate::admin::rebalance::Rebalance;
 use crate::context::Context;

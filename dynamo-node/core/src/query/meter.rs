@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use shared::wire::background::{Job, JobKind, Limit};
+use dynamo_types::wire::background::{Job, JobKind, Limit};
 
 use crate::time::Instant;
 

@@ -7,11 +7,11 @@ mod node;
 mod pages;
 pub(crate) mod stored;
 
-use shared::error::Failure;
-use shared::wire::access::AccessToken;
-use shared::wire::control::{Query, QueryResult, Report};
-use shared::wire::plan::Change;
-use shared::wire::repair::RepairStatus;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::access::AccessToken;
+use dynamo_types::wire::control::{Query, QueryResult, Report};
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::repair::RepairStatus;
 
 use crate::admin::plan;
 use crate::admin::rebalance::Rebalance;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::NodeId;
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::status::{DrainStatus, Whoami};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::status::{DrainStatus, Whoami};
 
 use super::Sources;
 use crate::context::Context;

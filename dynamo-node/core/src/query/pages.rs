@@ -2,12 +2,14 @@
 //!
 //! Work per page is bounded whatever the filter, so an empty page can still have a continuation.
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::key::{Key, VALUE_BYTES_MAX};
-use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictNote, ConflictsAsked, ConflictsPage};
-use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue};
-use shared::wire::types::DataType;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::{Key, VALUE_BYTES_MAX};
+use dynamo_types::wire::conflict::{
+    CONFLICTS_PAGE_MAX, Conflict, ConflictNote, ConflictsAsked, ConflictsPage,
+};
+use dynamo_types::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue};
+use dynamo_types::wire::types::DataType;
 
 use crate::context::Context;
 use crate::record::row::Row;

@@ -1,9 +1,9 @@
 //! Reads this node's own records for an export, whether or not it is still a member.
 
-use shared::error::Failure;
-use shared::token::Token;
-use shared::wire::control::{Query, QueryResult, Report};
-use shared::wire::scan::{RecordPage, RecordScan, ScannedRecord};
+use dynamo_types::error::Failure;
+use dynamo_types::token::Token;
+use dynamo_types::wire::control::{Query, QueryResult, Report};
+use dynamo_types::wire::scan::{RecordPage, RecordScan, ScannedRecord};
 
 use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response};

@@ -1,6 +1,6 @@
 //! Derives a record's conflict index entry. It depends only on the record, so all replicas agree.
 
-use shared::wire::conflict::{Cause, ConflictNote};
+use dynamo_types::wire::conflict::{Cause, ConflictNote};
 
 use super::{Content, Record};
 

@@ -6,10 +6,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use byteview::ByteView;
+use dynamo_types::wire::NotAMessage;
+use dynamo_types::wire::protocol::{Protocol, decode_first, with_plain};
 use serde::de::{DeserializeOwned, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use shared::wire::NotAMessage;
-use shared::wire::protocol::{Protocol, decode_first, with_plain};
 
 use super::{Record, RecordHash, Typed};
 

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
+use dynamo_types::id::{NodeId, RequestId};
 use serde::{Deserialize, Serialize};
-use shared::id::{NodeId, RequestId};
 
 use super::Ballot;
 use crate::time::Timestamp;

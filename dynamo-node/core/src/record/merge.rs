@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::RequestId;
-use shared::map::ConflictPolicy;
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
 
 use super::{Content, Record, Sibling, Siblings};
 use crate::version::{Dot, VectorClock};

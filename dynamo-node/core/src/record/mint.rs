@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::conflict::Circumstances;
 use serde::{Deserialize, Serialize};
-use shared::id::RequestId;
-use shared::map::ConflictPolicy;
-use shared::wire::conflict::Circumstances;
 
 use super::{Content, Losses, Record, Sibling};
 use crate::time::Timestamp;

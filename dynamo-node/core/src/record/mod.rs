@@ -21,12 +21,12 @@ mod votes;
 use std::fmt;
 use std::sync::Arc;
 
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::protocol::DemandSince;
 use serde::{Deserialize, Serialize};
-use shared::id::RequestId;
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::wire::conflict::Circumstances;
-use shared::wire::protocol::DemandSince;
 
 use crate::collections::small::SmallMap;
 use crate::time::Timestamp;

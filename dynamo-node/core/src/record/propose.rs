@@ -1,6 +1,6 @@
 //! The changes that an update makes to the siblings of a record (rule P17).
 
-use shared::map::ConflictPolicy;
+use dynamo_types::map::ConflictPolicy;
 
 use super::{Content, Record, Sibling};
 use crate::time::Timestamp;

@@ -3,10 +3,10 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
 use serde::{Deserialize, Serialize, Serializer};
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::token::Token;
 
 /// A key in a bucket. Rows sort by token first, which gives ring order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]

@@ -1,8 +1,8 @@
 //! Example tests of records: a write replaces only what it saw, and retries are deduplicated. Property tests
 //! are in `laws`.
 
-use shared::id::RequestId;
-use shared::map::ConflictPolicy;
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
 
 use super::*;
 use crate::version::Actor;

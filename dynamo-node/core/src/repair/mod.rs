@@ -9,12 +9,12 @@ mod scrub;
 
 use std::collections::BTreeMap;
 
-use shared::error::Failure;
-use shared::id::{BucketId, NodeId, RequestId};
-use shared::key::Key;
-use shared::wire::client::Get;
-use shared::wire::repair::{Scope, Task, TaskKind};
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, NodeId, RequestId};
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::Get;
+use dynamo_types::wire::repair::{Scope, Task, TaskKind};
+use dynamo_types::wire::rpc::{Request, Verb};
 
 use crate::context::Context;
 use crate::ids::CallId;

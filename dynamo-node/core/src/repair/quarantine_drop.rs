@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::wire::admin::Done;
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::admin::Done;
 
 use crate::context::Context;
 use crate::ids::CallId;

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use shared::error::Failure;
-use shared::token::PartitionId;
-use shared::wire::repair::{Scope, Task, TaskKind};
+use dynamo_types::error::Failure;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::repair::{Scope, Task, TaskKind};
 
 use super::new_task;
 use crate::context::Context;

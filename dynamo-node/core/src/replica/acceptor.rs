@@ -1,7 +1,7 @@
 //! The acceptor of per-key consensus (rule P17). A proposer asks its own node like any other.
 
-use shared::error::Failure;
-use shared::id::NodeId;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
 
 use crate::context::Context;
 use crate::context::busy::Busy;

@@ -6,8 +6,8 @@
 pub(crate) mod acceptor;
 pub(crate) mod scan;
 
-use shared::id::NodeId;
-use shared::level::Durability;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
 
 use crate::context::Context;
 use crate::ids::OpId;

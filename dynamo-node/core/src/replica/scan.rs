@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::key::Value;
-use shared::token::{PartitionId, Token, leaf_ends, leaf_of};
+use dynamo_types::id::NodeId;
+use dynamo_types::key::Value;
+use dynamo_types::token::{PartitionId, Token, leaf_ends, leaf_of};
 
 use crate::context::Context;
 use crate::interface::message::{

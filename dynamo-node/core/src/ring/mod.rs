@@ -13,9 +13,9 @@ mod places;
 
 use std::collections::BTreeMap;
 
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 use serde::{Deserialize, Serialize};
-use shared::id::NodeId;
-use shared::token::PartitionId;
 
 use places::PositionIndex;
 

@@ -4,8 +4,8 @@
 //! - *Joint*: writes need W of the old list and W of the new one. Reads use the old list.
 //! - *Handover*: reads use the new list. Writes go to both until enough old owners reject joint requests.
 
-use shared::id::NodeId;
-use shared::wire::cluster::Phase;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Phase;
 
 use super::Nodes;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 /// A partition, and a position in its list.
 type Position = (usize, usize);
@@ -52,7 +52,7 @@ impl Eq for PositionIndex {}
 
 #[cfg(test)]
 mod tests {
-    use shared::token::PartitionId;
+    use dynamo_types::token::PartitionId;
 
     use super::*;
     use crate::ring::Ring;

@@ -1,7 +1,7 @@
 //! A key's preference list: its owners, then the fallback nodes for a sloppy quorum (Dynamo §4.3, §4.6).
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 use smallvec::SmallVec;
 
 use super::phase::Placed;
@@ -114,7 +114,7 @@ impl PreferenceList {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::cluster::Phase;
+    use dynamo_types::wire::cluster::Phase;
 
     use super::*;
 

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::key::VALUE_BYTES_MAX;
-use shared::token::{PartitionId, Partitions};
+use dynamo_types::id::NodeId;
+use dynamo_types::key::VALUE_BYTES_MAX;
+use dynamo_types::token::{PartitionId, Partitions};
 
 use super::change::{leaf_of, short_leaf};
 use super::found::{Found, Hint, Purgeable};

@@ -3,10 +3,10 @@
 use std::sync::{Arc, LazyLock};
 
 use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
-use shared::id::NodeId;
-use shared::token::PartitionId;
-pub use shared::token::{LEAF_BITS, leaf_ends, leaf_of};
-use shared::wire::conflict::ConflictNote;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+pub use dynamo_types::token::{LEAF_BITS, leaf_ends, leaf_of};
+use dynamo_types::wire::conflict::ConflictNote;
 
 use super::types::{PurgeEpoch, QuarantineEntry};
 use super::view::HintBody;

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::change::Change;
 use super::op::{Done, Minters, WriteResult, put_hint, put_object};

@@ -6,7 +6,7 @@
 //! tombstones are gone.
 
 use super::types::{PurgeEpoch, StoreFailure, TokenRange};
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use super::change::Change;
 use super::view::{Corrupt, StoreView};

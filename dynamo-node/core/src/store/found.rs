@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::wire::conflict::ConflictNote;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::conflict::ConflictNote;
 
 #[cfg(doc)]
 use super::StoreQuery;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
-use shared::wire::conflict::ConflictNote;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::conflict::ConflictNote;
 
 use super::change::{Change, LEAVES, leaf_of, leaf_share};
 use super::scan::{IndexedKeys, ScanFilter};

@@ -46,7 +46,7 @@ pub(crate) use types::NO_MEMORY;
 pub use types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
 pub use view::{Corrupt, HintBody, Hinted, StoreView, Stored};
 
-use shared::token::{PartitionId, Token};
+use dynamo_types::token::{PartitionId, Token};
 
 use crate::durable::PersistentState;
 pub use crate::ids::Ticket;

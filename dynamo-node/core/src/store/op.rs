@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::protocol::MessageSince;
+use dynamo_types::wire::update::{Update, Updated};
 use serde::{Deserialize, Serialize};
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::PartitionId;
-use shared::wire::protocol::MessageSince;
-use shared::wire::update::{Update, Updated};
 
 use super::change::{Change, leaf_of, leaf_share};
 use super::coordinate::Coordinate;

@@ -1,7 +1,7 @@
 //! Reads a page of records as they are stored, for a peer that streams them.
 
+use dynamo_types::token::PartitionId;
 use serde::{Deserialize, Serialize};
-use shared::token::PartitionId;
 
 use super::span::Span;
 use super::view::{Corrupt, StoreView};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use super::change::Change;
 use super::op::Minters;

@@ -1,7 +1,7 @@
 //! The read-only store queries.
 
-use shared::id::NodeId;
-use shared::token::{PartitionId, Partitions, Token};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Partitions, Token};
 
 use super::page::PageRead;
 use super::scan::{ScanFilter, WithRecords};

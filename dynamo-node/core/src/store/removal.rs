@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use super::change::{Change, leaf_ends, leaf_of, leaf_share};
 use super::op::{Done, Purged, WriteResult, put_object};

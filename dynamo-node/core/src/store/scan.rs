@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use dynamo_types::id::BucketId;
+use dynamo_types::token::{Partitions, Token};
 use serde::{Deserialize, Serialize};
-use shared::id::BucketId;
-use shared::token::{Partitions, Token};
 
 use super::types::TokenRange;
 use super::view::{Corrupt, HintBody, StoreView, Stored};

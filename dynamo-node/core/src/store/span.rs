@@ -4,8 +4,8 @@
 //! Inner nodes are not stored: a span's hash is the sum of its in-memory leaves, mod 2^128.
 
 use super::types::TokenRange;
+use dynamo_types::token::Token;
 use serde::{Deserialize, Serialize};
-use shared::token::Token;
 
 use super::change::{leaf_ends, leaf_of};
 

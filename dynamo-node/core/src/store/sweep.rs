@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use shared::token::{PartitionId, Token};
+use dynamo_types::token::{PartitionId, Token};
 
 use super::change::{Change, leaf_ends, leaf_of};
 use super::op::Minters;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use dynamo_types::token::{PartitionId, Token};
 use serde::{Deserialize, Serialize};
-use shared::token::{PartitionId, Token};
 
 use crate::record::Record;
 use crate::time::Timestamp;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::conflict::ConflictNote;
 use serde::{Deserialize, Serialize};
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
-use shared::wire::conflict::ConflictNote;
 
 use super::scan::{IndexedKeys, ScanFilter};
 use super::span::Span;

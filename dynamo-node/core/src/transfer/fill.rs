@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::operation::TransferStage;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::operation::TransferStage;
 
 use crate::interface::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
 use crate::ring::phase::{Placed, majority_of};

@@ -9,9 +9,9 @@ mod old_copy;
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::operation::{Transfer as Shown, TransferStage};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::operation::{Transfer as Shown, TransferStage};
 
 use crate::context::Context;
 use crate::ids::OpId;
@@ -292,7 +292,7 @@ impl Transfers {
     /// reports.
     pub(crate) fn show(&self, view: View<'_>, me: NodeId, now: Instant, expected: u64) -> Vec<Shown> {
         let operation = view.state().transition.as_ref().map(|transition| transition.operation);
-        let operation = operation.unwrap_or(shared::id::OperationId(0));
+        let operation = operation.unwrap_or(dynamo_types::id::OperationId(0));
         let fills = self.fills.iter().map(|(&partition, fill)| Shown {
             partition,
             operation,

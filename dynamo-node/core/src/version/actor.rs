@@ -6,8 +6,8 @@
 
 use std::fmt;
 
+use dynamo_types::id::NodeId;
 use serde::{Deserialize, Serialize};
-use shared::id::NodeId;
 
 use super::Dot;
 

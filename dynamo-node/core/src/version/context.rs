@@ -3,11 +3,11 @@
 //! A context is bound to its key by a MAC under a secret that only nodes have. A forged clock could otherwise
 //! drop live values.
 
+use dynamo_types::context::{Context, NotAContext};
+use dynamo_types::id::RequestId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::protocol::{decode_plain, with_plain};
 use serde::{Deserialize, Serialize};
-use shared::context::{Context, NotAContext};
-use shared::id::RequestId;
-use shared::token::Token;
-use shared::wire::protocol::{decode_plain, with_plain};
 
 use super::superseded::Superseded;
 use super::{Dot, Stamp, VectorClock};

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::Actor;
 

@@ -1,8 +1,8 @@
 //! Hybrid logical clock timestamps, for last-writer-wins and for display (rule P5).
 
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::rpc::Rank;
 use serde::{Deserialize, Serialize};
-use shared::id::RequestId;
-use shared::wire::rpc::Rank;
 
 use crate::time::Timestamp;
 

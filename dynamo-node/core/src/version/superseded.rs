@@ -8,9 +8,9 @@
 
 use std::fmt;
 
+use dynamo_types::id::RequestId;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use shared::id::RequestId;
 
 /// The maximum ids per record. A key is rarely replaced 64 times while a retry or duplicate is in flight, and
 /// the ids take just over 1 KiB.

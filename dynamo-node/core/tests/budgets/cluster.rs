@@ -14,15 +14,15 @@ use dynamo_core::node::Node;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{MemoryStore, Outcome, StoreOp, Ticket, answer, run};
 use dynamo_core::time::{Instant, Now, Timestamp};
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::admin::{Init, InitMember};
-use shared::wire::cluster::Program;
-use shared::wire::control::Command;
-use shared::wire::plan::Author;
-use shared::wire::protocol::{Protocol, decode_from, encode_for};
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::admin::{Init, InitMember};
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Author;
+use dynamo_types::wire::protocol::{Protocol, decode_from, encode_for};
 
 const LINK_US: u64 = 100;
 const STORE_US: u64 = 20;
@@ -87,7 +87,7 @@ impl Cluster {
             partitions: Partitions::new(16).unwrap(),
             strict: false,
             durability: Durability::Synced,
-            value_bytes_max: shared::key::VALUE_BYTES_MAX as u64,
+            value_bytes_max: dynamo_types::key::VALUE_BYTES_MAX as u64,
             buckets: Vec::new(),
             members,
         }));

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 
 use crate::fixture::Fixture;
-use shared::id::NodeId;
-use shared::wire::admin::Done;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
 
 fn new_address(node: u64) -> SocketAddr {
     ([10, 0, 0, 1], 9000 + u16::try_from(node).unwrap()).into()

@@ -5,16 +5,16 @@ use dynamo_core::config::Config;
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{AntiEntropyMessage, Body};
-use shared::id::RequestId;
-use shared::quorum::Quorum;
-use shared::wire::admin::{BucketExpects, Done};
-use shared::wire::client::Get;
-use shared::wire::conflict::ConflictsAsked;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::repair::Scope;
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::id::RequestId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::{BucketExpects, Done};
+use dynamo_types::wire::client::Get;
+use dynamo_types::wire::conflict::ConflictsAsked;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::repair::Scope;
+use dynamo_types::wire::rpc::{Request, Verb};
 
 const KEYS: usize = 600;
 

@@ -3,13 +3,13 @@
 use crate::fixture::Fixture;
 use dynamo_core::interface::message::{Body, BootstrapMessage, Delta, Envelope};
 use dynamo_core::metadata::ClusterMetadata;
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::admin::{Done, Init, InitMember};
-use shared::wire::control::Command;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::admin::{Done, Init, InitMember};
+use dynamo_types::wire::control::Command;
 
 /// Captures the two bootstrap requests to node 3, then wipes and isolates it so that they can be replayed.
 fn capture_bootstrap() -> (Fixture, Envelope, Envelope) {

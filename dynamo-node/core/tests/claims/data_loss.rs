@@ -11,9 +11,9 @@ use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::{Change, StoreOp};
 use dynamo_core::time::{Instant, Now, Timestamp};
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::quorum::Quorum;
-use shared::wire::cluster::Program;
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::Program;
 
 /// The store reports the loss only until the node state is next written, so that write must record both lost
 /// data and lost votes.

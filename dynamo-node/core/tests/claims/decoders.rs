@@ -4,12 +4,12 @@ use crate::fixture::Fixture;
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::metadata::ClusterMetadata;
 use dynamo_core::record::Record;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire;
+use dynamo_types::wire::control::{Command, Query};
+use dynamo_types::wire::rpc::{Request, Response, Verb};
+use dynamo_types::wire::update::{Operation, Update};
 use proptest::prelude::*;
-use shared::id::NodeId;
-use shared::wire;
-use shared::wire::control::{Command, Query};
-use shared::wire::rpc::{Request, Response, Verb};
-use shared::wire::update::{Operation, Update};
 
 /// Collects sample messages from a bootstrap, writes, an outage and a restart.
 fn sample_messages() -> Vec<Envelope> {
@@ -108,8 +108,8 @@ proptest! {
         let _ = wire::decode::<Response>("response", &bytes);
         let _ = wire::decode::<Query>("query", &bytes);
         let _ = wire::decode::<Command>("command", &bytes);
-        let _ = shared::compat::decode_query(wire::Protocol::NEWEST, &bytes);
-        let _ = shared::compat::decode_command(wire::Protocol::NEWEST, &bytes);
+        let _ = dynamo_types::compat::decode_query(wire::Protocol::NEWEST, &bytes);
+        let _ = dynamo_types::compat::decode_command(wire::Protocol::NEWEST, &bytes);
         let _ = wire::decode::<Record>("record", &bytes);
         let _ = wire::decode::<ClusterMetadata>("state", &bytes);
     }

@@ -1,9 +1,9 @@
 //! Rule P3: which request ids a record remembers, and which duplicates that suppresses.
 
-use shared::context::Context;
-use shared::wire::Protocol;
-use shared::wire::cluster::Program;
-use shared::wire::control::Command;
+use dynamo_types::context::Context;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::Command;
 
 use crate::fixture::{Fixture, RequestOptions};
 

@@ -3,11 +3,11 @@
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::store::HintBody;
-use shared::id::{Boot, NodeId};
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::wire::plan::Change;
-use shared::wire::rpc::{Answer, Verb};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::rpc::{Answer, Verb};
 
 fn leave(node: u64) -> Change {
     Change::Leave { node: format!("node-{node}").parse().unwrap() }

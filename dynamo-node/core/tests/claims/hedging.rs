@@ -3,8 +3,8 @@
 use dynamo_core::config::Config;
 use dynamo_core::interface::message::Body;
 use dynamo_core::store::Change;
-use shared::quorum::Quorum;
-use shared::token::leaf_of;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::leaf_of;
 
 use crate::fixture::records::record_of;
 use crate::fixture::requests::texts;

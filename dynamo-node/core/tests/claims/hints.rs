@@ -1,11 +1,11 @@
 //! Listing, sending and dropping hints as an administrator, without losing acknowledged writes.
 
 use crate::fixture::{Fixture, RequestOptions};
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::admin::Done;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::hint::{HintDrop, HintsView};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::hint::{HintDrop, HintsView};
 
 fn hints(fixture: &mut Fixture, node: u64) -> HintsView {
     match fixture.query(node, Query::Hints) {

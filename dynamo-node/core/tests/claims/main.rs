@@ -15,7 +15,7 @@ macro_rules! changed {
 /// A bucket patch that sets these fields.
 macro_rules! patch {
     ($($field:ident: $value:expr),+) => {
-        changed!(shared::wire::settings::BucketConfigPatch::default(); $($field: $value),+)
+        changed!(dynamo_types::wire::settings::BucketConfigPatch::default(); $($field: $value),+)
     };
 }
 

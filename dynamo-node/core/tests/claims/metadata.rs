@@ -2,12 +2,12 @@
 
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::interface::message::Body;
-use shared::error::Failure;
-use shared::level::Durability;
-use shared::wire::admin::{Done, RevokedCertificate};
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::settings::ClusterConfig;
-use shared::wire::status::DrainStatus;
+use dynamo_types::error::Failure;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::admin::{Done, RevokedCertificate};
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::settings::ClusterConfig;
+use dynamo_types::wire::status::DrainStatus;
 
 fn settings(fixture: &mut Fixture, node: u64) -> ClusterConfig {
     match fixture.query(node, Query::Settings) {

@@ -6,17 +6,17 @@ use std::sync::Arc;
 use dynamo_core::config::Config;
 use dynamo_core::store::QuarantineEntry;
 use dynamo_core::time::Timestamp;
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::quorum::Quorum;
-use shared::token::PartitionId;
-use shared::wire::admin::{BucketExpects, Done};
-use shared::wire::client::{Keys, Listing};
-use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::repair::QuarantinePage;
-use shared::wire::rpc::{Answer, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::admin::{BucketExpects, Done};
+use dynamo_types::wire::client::{Keys, Listing};
+use dynamo_types::wire::conflict::{ConflictsAsked, ConflictsPage};
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::repair::QuarantinePage;
+use dynamo_types::wire::rpc::{Answer, Verb};
 
 use crate::fixture::{Fixture, RequestOptions};
 
@@ -245,7 +245,7 @@ fn a_page_of_large_records_fits_a_message() {
     let record = fixture.object(1, "cart").unwrap();
     for number in 0..5 {
         let row = fixture.row(&format!("key-{number}"));
-        let bytes = shared::key::VALUE_BYTES_MAX as u64 / 2;
+        let bytes = dynamo_types::key::VALUE_BYTES_MAX as u64 / 2;
         let entry = QuarantineEntry { record: Some(record.clone()), bytes, at: Timestamp(7) };
         fixture.store_mut(1).quarantined.insert(row, entry);
     }

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::interface::message::{Body, Held};
-use shared::error::Failure;
-use shared::key::{KEY_BYTES_MAX, VALUE_BYTES_MAX, Value};
-use shared::quorum::Quorum;
+use dynamo_types::error::Failure;
+use dynamo_types::key::{KEY_BYTES_MAX, VALUE_BYTES_MAX, Value};
+use dynamo_types::quorum::Quorum;
 
 /// §4.1: "The get(key) operation locates the object replicas ... and returns a single object or a list of objects with
 /// conflicting versions along with a context."
@@ -163,7 +163,7 @@ fn s4_4_a_context_of_another_key_or_a_changed_one_is_refused() {
     let mut bytes = context.as_bytes().to_vec();
     bytes[3] ^= 1;
     let options = RequestOptions {
-        context: Some(shared::context::Context::new(bytes).unwrap()),
+        context: Some(dynamo_types::context::Context::new(bytes).unwrap()),
         ..RequestOptions::default()
     };
     assert_eq!(fixture.put_with(1, "cart", Some("x"), &options), Err(Failure::ContextForged));
@@ -456,7 +456,7 @@ fn p7_rebuild_messages_fit_in_a_frame() {
         assert_eq!(fixture.object(3, key), fixture.object(1, key), "{key}");
     }
     let longest =
-        fixture.delivered.iter().map(|envelope| shared::wire::encode(envelope).len()).max().unwrap();
+        fixture.delivered.iter().map(|envelope| dynamo_types::wire::encode(envelope).len()).max().unwrap();
     assert!(longest <= VALUE_BYTES_MAX + KEY_BYTES_MAX, "{longest}");
 }
 

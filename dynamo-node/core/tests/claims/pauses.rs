@@ -2,10 +2,10 @@
 
 use crate::fixture::Fixture;
 use dynamo_core::interface::message::{Body, Envelope};
-use shared::id::{Boot, NodeId};
-use shared::key::Key;
-use shared::wire::client::Get;
-use shared::wire::rpc::{Answer, Verb};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::Get;
+use dynamo_types::wire::rpc::{Answer, Verb};
 
 /// One owner rejects the placement version and another is silent. After a pause both retries are due at once,
 /// which must not fail the read.

@@ -4,9 +4,9 @@ use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::config::Config;
 use dynamo_core::record::SPARE_ENTRIES_MAX;
-use shared::quorum::Quorum;
-use shared::wire::control::{Query, Report};
-use shared::wire::node::{NodeReport, PurgeBlocker};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::node::{NodeReport, PurgeBlocker};
 
 const PURGE_MS: u64 = 30_000;
 

@@ -1,13 +1,13 @@
 //! The replication factor changes on a live cluster (rule P14).
 
 use dynamo_core::interface::message::Body;
-use shared::error::Failure;
-use shared::id::OperationId;
-use shared::quorum::Quorum;
-use shared::wire::admin::{BucketExpects, Commit, Done};
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
+use dynamo_types::error::Failure;
+use dynamo_types::id::OperationId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::{BucketExpects, Commit, Done};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
 
 use crate::fixture::records::record_of;
 use crate::fixture::requests::texts;

@@ -2,14 +2,14 @@
 
 use dynamo_core::ids::OpId;
 use dynamo_core::interface::message::{Body, Envelope};
-use shared::key::Key;
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::wire::admin::BucketExpects;
-use shared::wire::client;
-use shared::wire::control::Command;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::update::{Operation, Output, Update};
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::client;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::update::{Operation, Output, Update};
 
 use crate::consensus::updated;
 use crate::fixture::requests::texts;

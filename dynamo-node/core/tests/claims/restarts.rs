@@ -5,10 +5,10 @@ use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::config::Config;
 use dynamo_core::store::{Found, StoreQuery, answer};
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
-use shared::wire::plan::Change;
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::plan::Change;
 
 const HOUR_MS: i64 = 3_600_000;
 

@@ -3,18 +3,18 @@
 use crate::fixture::records::record_of;
 use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::interface::message::{AntiEntropyMessage, Body, Envelope};
-use shared::error::Failure;
-use shared::id::{Boot, NodeId, OperationId};
-use shared::quorum::Quorum;
-use shared::wire::admin::{Commit, Done};
-use shared::wire::cluster::{Phase, Status};
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::rpc::Verb;
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Boot, NodeId, OperationId};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::{Commit, Done};
+use dynamo_types::wire::cluster::{Phase, Status};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::status::Liveness;
 
-pub(crate) fn name(node: u64) -> shared::id::Name {
+pub(crate) fn name(node: u64) -> dynamo_types::id::Name {
     format!("node-{node}").parse().unwrap()
 }
 

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::config::Config;
 use dynamo_core::interface::message::{Body, ScanDetail};
-use shared::error::Failure;
-use shared::key::Key;
-use shared::quorum::Quorum;
-use shared::token::{LEAF_BITS, PartitionId, Partitions, leaf_of};
-use shared::wire::admin::{Commit, Done};
-use shared::wire::client::{Got, Listing};
-use shared::wire::cluster::Program;
-use shared::wire::control::Command;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Digest, RecordScan, Scan};
-use shared::wire::update::Operation;
+use dynamo_types::error::Failure;
+use dynamo_types::key::Key;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::{LEAF_BITS, PartitionId, Partitions, leaf_of};
+use dynamo_types::wire::admin::{Commit, Done};
+use dynamo_types::wire::client::{Got, Listing};
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::{Digest, RecordScan, Scan};
+use dynamo_types::wire::update::Operation;
 
 use crate::fixture::{Fixture, RequestOptions};
 use crate::types;

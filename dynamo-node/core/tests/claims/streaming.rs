@@ -8,11 +8,11 @@ use dynamo_core::interface::message::{AntiEntropyMessage, Body};
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Content, Record};
 use dynamo_core::store::RecordPage;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
 use proptest::prelude::*;
-use shared::quorum::Quorum;
-use shared::wire::cluster::Program;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
 
 use crate::fixture::Fixture;
 use crate::fixture::records::record_of;

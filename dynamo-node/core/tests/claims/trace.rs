@@ -3,11 +3,11 @@
 use crate::fixture::requests::texts;
 use crate::fixture::tracing::lines;
 use crate::fixture::{Fixture, RequestOptions};
-use shared::error::{Failure, Outcome};
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::rpc::Verb;
-use shared::wire::trace::{Trace, TraceStep, TracedAnswer};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::trace::{Trace, TraceStep, TracedAnswer};
 
 fn found(trace: &Trace) -> Vec<String> {
     match &trace.result {
@@ -227,7 +227,7 @@ fn a_trace_returns_before_the_client_timeout() {
     fixture.split(1, 3);
     let begun_ms = fixture.now_ms;
     let put = fixture.put_request("cart", "milk", &RequestOptions::default());
-    let verb = Verb::Trace(shared::wire::trace::Traced::Put(put));
+    let verb = Verb::Trace(dynamo_types::wire::trace::Traced::Put(put));
     assert!(fixture.ask_within(500, 1, None, verb).is_ok());
     assert!(fixture.now_ms - begun_ms <= 500, "{} ms", fixture.now_ms - begun_ms);
 }

@@ -2,15 +2,15 @@
 
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::message::Body;
-use shared::error::Failure;
-use shared::id::{NodeId, RequestId};
-use shared::map::ConflictPolicy;
-use shared::wire::client::{self, Got};
-use shared::wire::conditional::{RoundPhase, RoundStep};
-use shared::wire::inspect::Element;
-use shared::wire::rpc::{Answer, Request, Stamping, Verb};
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::{
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{self, Got};
+use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
+use dynamo_types::wire::inspect::Element;
+use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::{
     Contents, Expiry, Operation, OperationError, Output, SetCondition, TtlCondition, Update, Updated, Version,
 };
 

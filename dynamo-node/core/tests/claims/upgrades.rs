@@ -4,14 +4,14 @@
 use crate::fixture::Fixture;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::Body;
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::admin::{BucketExpects, Commit, Done};
-use shared::wire::cluster::Program;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::protocol::Protocol;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::{BucketExpects, Commit, Done};
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::protocol::Protocol;
 
 /// Restarts a node on another release, and waits for peers to learn of it.
 fn install(fixture: &mut Fixture, node: u64, program: Program) {

@@ -1,15 +1,15 @@
 //! Consensus on the cluster metadata: majorities, competing proposals, and voters that lost their state.
 
 use dynamo_core::interface::effect::Notice;
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::wire::admin::{Commit, Done};
-use shared::wire::cluster::Status;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::{Commit, Done};
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::fixture::Fixture;
 use crate::ring::{fill, join, name, status};

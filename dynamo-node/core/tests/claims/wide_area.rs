@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use dynamo_core::interface::message::{AntiEntropyMessage, Body, ScanDetail, ScanSource};
 use dynamo_core::record::row::Row;
-use shared::wire::control::{Query, Report};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{RecordScan, Scan};
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::{RecordScan, Scan};
 
 use crate::fixture::records::record_of;
 use crate::fixture::{Fixture, RequestOptions};

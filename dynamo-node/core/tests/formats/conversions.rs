@@ -1,14 +1,14 @@
 //! The current requests and reports mean the same as their forms in older protocols.
 
-use shared::compat::{self, ReplyFormat};
-use shared::error::{ErrorCode, Failure};
-use shared::map::ClusterMap;
-use shared::wire::admin::Admin;
-use shared::wire::control::{Command, Query, QueryResult, Report};
-use shared::wire::look::{Look, LookResult};
-use shared::wire::node::NodeReport;
-use shared::wire::protocol::{Protocol, decode_from, encode_for};
-use shared::wire::settings::{BucketConfig, ClusterConfig};
+use dynamo_types::compat::{self, ReplyFormat};
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::admin::Admin;
+use dynamo_types::wire::control::{Command, Query, QueryResult, Report};
+use dynamo_types::wire::look::{Look, LookResult};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::protocol::{Protocol, decode_from, encode_for};
+use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 
 use crate::any::any;
 
@@ -124,7 +124,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         node.lacks_votes = false;
         node.is_suspended = false;
         node.awaited_after_loss = 0;
-        let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
+        let (token, mut options): (_, dynamo_types::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
         (bucket.collection_limits, bucket.local_conditions, node.large_collections, node.awaited_hints) =
             Default::default();

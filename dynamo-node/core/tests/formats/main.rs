@@ -1,7 +1,7 @@
 //! Checks that wire and storage formats stay compatible across releases.
 //!
 //! Each released protocol has two frozen files: its schemas (`protocol-1.txt`), and samples that cover every
-//! variant (`protocol-1.samples`). `shared::wire::protocol` explains how to extend a message.
+//! variant (`protocol-1.samples`). `dynamo_types::wire::protocol` explains how to extend a message.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
@@ -18,16 +18,16 @@ use dynamo_core::durable::PersistentState;
 use dynamo_core::interface::message::Envelope;
 use dynamo_core::record::{Garbage, Record};
 use dynamo_core::store::QuarantineEntry;
+use dynamo_types::wire::admin::{Admin, AdminResult};
+use dynamo_types::wire::conflict::ConflictNote;
+use dynamo_types::wire::control::{Command, Query, QueryResult};
+use dynamo_types::wire::look::{Look, LookResult};
+use dynamo_types::wire::protocol::{Protocol, decode_from, decode_plain, encode_for, encode_plain, speaking};
+use dynamo_types::wire::rpc::{Request, Response};
+use dynamo_types::wire::telemetry::Sample;
 use schema::Schemas;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::conflict::ConflictNote;
-use shared::wire::control::{Command, Query, QueryResult};
-use shared::wire::look::{Look, LookResult};
-use shared::wire::protocol::{Protocol, decode_from, decode_plain, encode_for, encode_plain, speaking};
-use shared::wire::rpc::{Request, Response};
-use shared::wire::telemetry::Sample;
 
 /// The newest released protocol. `UPDATE=1` never rewrites its files, or older ones.
 const RELEASED: u16 = 6;
@@ -122,7 +122,7 @@ fn schemas_match_the_golden_files() {
         let new: Vec<_> = current.difference(&recorded).collect();
         assert!(
             gone.is_empty() && new.is_empty(),
-            "a message of protocol {protocol} has changed. `shared::wire::protocol` explains how to extend \
+            "a message of protocol {protocol} has changed. `dynamo_types::wire::protocol` explains how to extend \
              a released one, and renamed.txt lists renames. UPDATE=1 records an unreleased protocol.\
              \nrecorded: {gone:#?}\nnow: {new:#?}"
         );
@@ -210,8 +210,8 @@ fn recorded_samples_round_trip() {
 fn the_released_request_and_response_types_still_read_protocol_2() {
     let protocol = Protocol::numbered(2);
     let mut reading = RoundTrip { protocol, samples: &recorded(protocol, "samples", String::new) };
-    reading.visit::<shared::wire::client::Request>("client-request");
-    reading.visit::<shared::wire::client::Response>("client-answer");
+    reading.visit::<dynamo_types::wire::client::Request>("client-request");
+    reading.visit::<dynamo_types::wire::client::Response>("client-answer");
 }
 
 /// Round-trips arbitrary values in every protocol, then decodes truncated and corrupted copies.

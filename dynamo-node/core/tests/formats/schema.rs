@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use dynamo_core::metadata::packed::PackedLists;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::protocol::{decode_plain, encode_plain};
 use serde::de::value::{BytesDeserializer, U32Deserializer};
 use serde::de::{self, DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess, SeqAccess};
 use serde::de::{VariantAccess, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};
-use shared::id::NodeId;
-use shared::wire::protocol::{decode_plain, encode_plain};
 
 /// The type with a custom byte encoding, which only the samples cover.
 pub(crate) const PACKED: &str = "PackedLists";

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use dynamo_core::metadata::Member;
-use shared::id::{Name, NodeId};
-use shared::wire::plan::Change;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::plan::Change;
 
 use super::{AdminAction, gone, has_staged, tuning};
 use crate::rng::Rng;

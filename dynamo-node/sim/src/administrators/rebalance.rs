@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::metadata::Member;
-use shared::balance::{FULL_EFFORT, Input, Measure, Node, balance};
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
+use dynamo_types::balance::{FULL_EFFORT, Input, Measure, Node, balance};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::balance::{Assignment, PartitionLoad, Reassignment};
 
 use crate::world::World;
 

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use dynamo_core::metadata::ClusterState;
-use shared::id::NodeId;
-use shared::wire::cluster::Phase;
-use shared::wire::plan::{Change, Plan};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Phase;
+use dynamo_types::wire::plan::{Change, Plan};
 
 use super::{AdminAction, Administrators, healthy, lost, remove_or_replace, waiting};
 use crate::disk::Stop;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use shared::wire::plan::Change;
+use dynamo_types::wire::plan::Change;
 
 use super::{AdminAction, has_staged, is_member, names, replication, waiting};
 use crate::world::World;

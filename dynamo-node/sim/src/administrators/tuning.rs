@@ -1,9 +1,9 @@
 //! Changes the settings of buckets that clients are using.
 
-use shared::id::Name;
-use shared::map::ConflictPolicy;
-use shared::wire::Feature;
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::id::Name;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::AdminAction;
 use crate::machine::name;

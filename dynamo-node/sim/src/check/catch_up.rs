@@ -1,6 +1,6 @@
 //! Decides whether a node has caught up in a partition (rule P7), given whose data it holds.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 /// A partition's owners at some time.
 #[derive(Debug, Clone, Copy)]

@@ -1,12 +1,12 @@
 //! One key of the conditional workload: chooses its requests and records their responses.
 
 use dynamo_core::record::row::Row;
-use shared::context::Context;
-use shared::id::BucketId;
-use shared::key::{Key, Value};
-use shared::wire::client::{Get, Put};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::update::{
+use dynamo_types::context::Context;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::update::{
     self, Contents, Expiry, Output, Precondition, SetCondition, Update, Updated, Version,
 };
 

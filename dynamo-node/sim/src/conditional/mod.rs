@@ -12,9 +12,9 @@ use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::{Input, Intake};
-use shared::error::{self, Failure};
-use shared::id::RequestId;
-use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::error::{self, Failure};
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
 
 use crate::check::linearizable::{Action, Condition, Outcome};
 use crate::commands::{any_member, skewed_time};

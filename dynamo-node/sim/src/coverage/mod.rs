@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 pub use self::latencies::{Latencies, Tally};
-use shared::wire::status::Counters;
+use dynamo_types::wire::status::Counters;
 
 pub(crate) use self::pairs::Feature;
 pub use self::pairs::Pairs;

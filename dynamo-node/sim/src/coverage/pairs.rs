@@ -6,7 +6,7 @@ use std::fmt;
 use clap::ValueEnum;
 use dynamo_core::config::Config;
 use dynamo_core::metadata::Status;
-use shared::map::ConflictPolicy;
+use dynamo_types::map::ConflictPolicy;
 
 use crate::fault::Class;
 use crate::setup::{LARGE, TUNED};

@@ -12,8 +12,8 @@ use std::ops::Range;
 
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::Backlog;
-use shared::wire::control::Command;
-use shared::wire::plan::Author;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Author;
 
 pub(crate) use self::aim::Aims;
 pub use self::aim::Moment;

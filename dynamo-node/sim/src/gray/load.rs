@@ -1,8 +1,8 @@
 //! Chooses the commands that clients send to the healthy nodes.
 
 use dynamo_core::record::row::Row;
-use shared::id::BucketId;
-use shared::key::{Key, Value};
+use dynamo_types::id::BucketId;
+use dynamo_types::key::{Key, Value};
 
 use super::Profile;
 use crate::gateway::Kind::{Del, Get, GetSet, HSet, Incr, Set, SetNx};

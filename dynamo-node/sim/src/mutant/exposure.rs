@@ -1,6 +1,6 @@
 //! The faults and workloads that expose each mutant.
 
-use shared::wire::Protocol;
+use dynamo_types::wire::Protocol;
 
 use super::Mutant;
 use crate::administrators::AdminWorkload;

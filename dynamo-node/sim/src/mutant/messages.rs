@@ -8,9 +8,9 @@ use dynamo_core::interface::message::{
 };
 use dynamo_core::record::{Encoded, Record};
 use dynamo_core::time::Timestamp;
-use shared::error::Failure;
-use shared::id::Boot;
-use shared::wire::rpc::Answer;
+use dynamo_types::error::Failure;
+use dynamo_types::id::Boot;
+use dynamo_types::wire::rpc::Answer;
 
 use super::{Mutant, decoded};
 

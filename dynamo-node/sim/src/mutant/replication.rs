@@ -1,6 +1,6 @@
 //! The runs that expose the mutants of a change of the replication factor (rule P14).
 
-use shared::quorum::Quorum;
+use dynamo_types::quorum::Quorum;
 
 use super::Mutant;
 use crate::options::Options;

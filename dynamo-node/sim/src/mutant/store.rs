@@ -12,9 +12,9 @@ use dynamo_core::store::{
 };
 use dynamo_core::version::actor::Minter;
 use dynamo_core::version::{Actor, Dot};
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
 
 use super::{Mutant, decoded, typed};
 

@@ -1,8 +1,8 @@
 //! Draws a run with faults. Each step draws one aspect, and the last removes the combinations that promise nothing.
 
 use dynamo_core::ids::ShardCount;
-use shared::quorum::Quorum;
-use shared::wire::Protocol;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::Protocol;
 
 use super::{Options, Presets};
 use crate::administrators::{AdminWorkload, Tuning};

@@ -1,6 +1,6 @@
 //! The options of a run in which administrators change the replication factor.
 
-use shared::quorum::Quorum;
+use dynamo_types::quorum::Quorum;
 
 use super::Options;
 use crate::fault::Class;

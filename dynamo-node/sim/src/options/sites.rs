@@ -1,6 +1,6 @@
 //! The options of a run with local quorums.
 
-use shared::quorum::Quorum;
+use dynamo_types::quorum::Quorum;
 
 use super::{Options, Overload};
 use crate::fault::Class;

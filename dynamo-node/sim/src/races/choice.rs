@@ -1,7 +1,7 @@
 //! Chooses the requests of a race. Values and TTLs derive from a request's position, so results show their origin.
 
-use shared::key::Value;
-use shared::wire::update::{Expiry, Operation, SetCondition, TtlCondition, Version};
+use dynamo_types::key::Value;
+use dynamo_types::wire::update::{Expiry, Operation, SetCondition, TtlCondition, Version};
 
 use crate::rng::Rng;
 use crate::typed::{Command, Entry, Shape};

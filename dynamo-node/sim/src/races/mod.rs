@@ -13,12 +13,12 @@ use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
 use dynamo_core::record::row::Row;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::key::Key;
-use shared::token::PartitionId;
-use shared::wire::rpc::{Answer, Request, Stamping, Verb};
-use shared::wire::update::Operation;
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Key;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::update::Operation;
 
 use crate::check::Check;
 use crate::commands::{cluster_time, skewed_time};

@@ -1,6 +1,6 @@
 //! Checks availability after convergence, with one member down throughout and another restarted.
 
-use shared::quorum::Quorum;
+use dynamo_types::quorum::Quorum;
 
 use crate::check::{Check, Violation};
 use crate::client_workload::{ClientAction, Job};

@@ -1,7 +1,7 @@
 //! Sends more large writes through one gateway than the links between sites carry, and checks that none times out.
 
 use dynamo_core::record::row::Row;
-use shared::key::{Key, Value};
+use dynamo_types::key::{Key, Value};
 
 use super::Run;
 use crate::check::{Check, Violation};

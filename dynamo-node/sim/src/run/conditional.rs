@@ -1,13 +1,13 @@
 //! Schedules the conditional workload, and checks that it makes progress and leaves nothing behind.
 
 use dynamo_core::interface::input::Input;
-use shared::map::ConflictPolicy;
-use shared::token::PartitionId;
-use shared::wire::admin::BucketExpects;
-use shared::wire::control::Command;
-use shared::wire::plan::Author;
-use shared::wire::protocol::Protocol;
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Author;
+use dynamo_types::wire::protocol::Protocol;
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::{PURGE_AFTER_MAX_MS, Run};
 use crate::check::conditional::{Limits, check};

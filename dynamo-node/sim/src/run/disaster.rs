@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shared::wire::cluster::Phase;
+use dynamo_types::wire::cluster::Phase;
 
 use super::Run;
 use crate::administrators::Administrators;

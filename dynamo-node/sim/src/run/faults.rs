@@ -1,7 +1,7 @@
 //! Injects the faults that depend on what the cluster is doing, and notes which features each fault overlaps.
 
 use dynamo_core::record::row::Row;
-use shared::key::{Key, Value};
+use dynamo_types::key::{Key, Value};
 
 use super::Run;
 use crate::coverage::Feature;

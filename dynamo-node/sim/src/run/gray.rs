@@ -3,10 +3,10 @@
 //! The clients of ordinary runs take part too, through all nodes. Only their safety is checked.
 
 use dynamo_core::record::row::Row;
-use shared::key::Value;
-use shared::wire::rpc::Answer;
-use shared::wire::types::Collection;
-use shared::wire::update::Contents;
+use dynamo_types::key::Value;
+use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::Contents;
 
 use super::Run;
 use crate::check::gray::Observed;

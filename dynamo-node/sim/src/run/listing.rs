@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
-use shared::id::RequestId;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::client::Keys;
-use shared::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::Keys;
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
 
 use super::{Run, owners};
 use crate::check::Violation;

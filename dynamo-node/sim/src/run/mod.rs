@@ -22,7 +22,7 @@ mod zones;
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
-use shared::token::Token;
+use dynamo_types::token::Token;
 
 pub use self::report::Report;
 use crate::administrators::Administrators;

@@ -8,12 +8,12 @@ use std::ops::Range;
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::key::{Key, Value};
-use shared::wire::client::{Get, Put};
-use shared::wire::rpc::{Answer, Request, Verb};
-use shared::wire::update::{Operation, Update};
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::rpc::{Answer, Request, Verb};
+use dynamo_types::wire::update::{Operation, Update};
 
 use super::Run;
 use crate::check::{Check, Violation};

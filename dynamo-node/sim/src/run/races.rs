@@ -3,13 +3,13 @@
 use dynamo_core::durable::NodeIdentity;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
-use shared::error::Failure;
-use shared::wire::admin::Commit;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::node::NodeReport;
-use shared::wire::plan::{Author, Change};
-use shared::wire::replication::PlanQuery;
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::plan::{Author, Change};
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::status::Liveness;
 
 use super::Run;
 use super::conditional::make_linearizable;

@@ -1,6 +1,6 @@
 //! Schedules the typed workload, and reads and deletes its keys after healing.
 
-use shared::token::{PartitionId, Token};
+use dynamo_types::token::{PartitionId, Token};
 
 use super::Run;
 use super::conditional::{PROBE_TIMEOUT_US, PROBES_MAX};

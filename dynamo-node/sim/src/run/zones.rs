@@ -1,7 +1,7 @@
 //! Destroys a zone during the faults, and checks after healing that the cluster serves without one.
 
 use dynamo_core::metadata::Status;
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::Run;
 use crate::check::Violation;

@@ -5,11 +5,11 @@ use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::Body;
 use dynamo_core::record::Record;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::key::Value;
-use shared::wire::rpc::{Answer, Request, Verb};
-use shared::wire::update::{Contents, Convergent, Operation, Update, Updated};
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Value;
+use dynamo_types::wire::rpc::{Answer, Request, Verb};
+use dynamo_types::wire::update::{Contents, Convergent, Operation, Update, Updated};
 
 use super::{Cluster, NodeHandle, RequestOptions, TIMEOUT_MS, key_of};
 use crate::clock::EPOCH_MS;

@@ -1,9 +1,9 @@
 //! Chooses the next request on a typed key.
 
-use shared::key::Value;
-use shared::quorum::Quorum;
-use shared::wire::client::Got;
-use shared::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition, Version};
+use dynamo_types::key::Value;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition, Version};
 
 use super::element::{SHARED, amount, backup, collection, number, text};
 use super::{Command, KeyHistory, Quorums, Shape, Usage};

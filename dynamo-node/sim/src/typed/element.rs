@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::key::Value;
-use shared::wire::types::Collection;
-use shared::wire::update::Contents;
+use dynamo_types::key::Value;
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::Contents;
 
 use super::Shape;
 

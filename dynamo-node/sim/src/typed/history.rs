@@ -1,11 +1,11 @@
 //! The requests on one typed key, and their responses.
 
 use dynamo_core::record::row::Row;
-use shared::error::{Failure, Outcome};
-use shared::key::Value;
-use shared::wire::client::{Get, Got, Put};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::update::{Convergent, Operation, OperationError, Output, Update, Version};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::{Get, Got, Put};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::update::{Convergent, Operation, OperationError, Output, Update, Version};
 
 use super::{Shape, Usage};
 

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 
 use dynamo_core::interface::input::Input;
 use dynamo_core::metadata::Status;
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::World;
 use crate::event::Local;

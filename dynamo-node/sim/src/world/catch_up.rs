@@ -9,8 +9,8 @@ use std::sync::Arc;
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::version::VectorClock;
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::{World, quorum_of};
 use crate::check::Check;

@@ -1,7 +1,7 @@
 //! Opens and closes connections, and notifies the nodes.
 
 use dynamo_core::interface::input::Input;
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::World;
 use crate::event::{Event, Local};

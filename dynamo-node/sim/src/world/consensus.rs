@@ -6,8 +6,8 @@ use dynamo_core::metadata::ClusterState;
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Ballot, History, Motion, Proposal, Record};
 use dynamo_core::version::Actor;
-use shared::id::{BucketId, NodeId, RequestId};
-use shared::wire::cluster::Phase;
+use dynamo_types::id::{BucketId, NodeId, RequestId};
+use dynamo_types::wire::cluster::Phase;
 
 use super::World;
 use crate::check::Check;

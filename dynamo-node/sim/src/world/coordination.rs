@@ -6,7 +6,7 @@ use dynamo_core::interface::message::Body;
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Record, Write};
 use dynamo_core::store::{OpKind, RowOp};
-use shared::id::RequestId;
+use dynamo_types::id::RequestId;
 
 /// A coordinator asked its store for a new version.
 #[derive(Debug)]

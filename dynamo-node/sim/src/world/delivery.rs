@@ -4,8 +4,8 @@ use dynamo_core::interface::message::{
     AntiEntropyMessage, Body, Envelope, Held, KeyVote, Question, Replicate, ReplicateEncoded,
 };
 use dynamo_core::store::Ticket;
-use shared::wire::protocol::encode_for;
-use shared::wire::rpc::Verb;
+use dynamo_types::wire::protocol::encode_for;
+use dynamo_types::wire::rpc::Verb;
 
 use super::{Impairment, World};
 use crate::check::Check;

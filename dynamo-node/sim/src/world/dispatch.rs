@@ -5,10 +5,10 @@ use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::store::Outcome;
 use dynamo_core::time::LONG_PAUSE_MS;
-use shared::id::Boot;
-use shared::wire::control::Report;
-use shared::wire::protocol::{Protocol, decode_from};
-use shared::wire::rpc::Verb;
+use dynamo_types::id::Boot;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::protocol::{Protocol, decode_from};
+use dynamo_types::wire::rpc::Verb;
 
 use super::{POLL, World};
 use crate::event::{Event, Local};

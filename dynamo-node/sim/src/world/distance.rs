@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use dynamo_core::interface::input::Input;
-use shared::wire::rpc::FAR_RTT_US;
+use dynamo_types::wire::rpc::FAR_RTT_US;
 
 use super::World;
 use crate::event::Local;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Backlog, Body};
-use shared::wire::frame::Traffic;
+use dynamo_types::wire::frame::Traffic;
 
 use super::World;
 use crate::event::Local;

@@ -4,10 +4,10 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::interface::input::Input;
 use dynamo_core::node::Node;
 use dynamo_core::store::MemoryStore;
-use shared::id::Boot;
-use shared::wire::cluster::Program;
-use shared::wire::control::Query;
-use shared::wire::protocol::encode_for;
+use dynamo_types::id::Boot;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::protocol::encode_for;
 
 use super::{AddressBook, POLL, POLL_US, World};
 use crate::disk::Stop;

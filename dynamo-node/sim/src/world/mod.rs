@@ -46,10 +46,10 @@ use dynamo_core::metadata::ClusterMetadata;
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::Ticket;
-use shared::id::{ClusterId, NodeId};
-use shared::wire::Protocol;
-use shared::wire::node::NodeReport;
-use shared::wire::status::Counters;
+use dynamo_types::id::{ClusterId, NodeId};
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::status::Counters;
 
 use crate::check::Check;
 use crate::clock::Clock;

@@ -4,8 +4,8 @@ use dynamo_core::interface::effect::{Effect, Notice, Reply};
 use dynamo_core::interface::message::{AntiEntropyMessage, Body, Transfer};
 use dynamo_core::metadata::ClusterState;
 use dynamo_core::store::{OpKind, StoreOp};
-use shared::wire::cluster::Phase;
-use shared::wire::rpc::{Answer, Response};
+use dynamo_types::wire::cluster::Phase;
+use dynamo_types::wire::rpc::{Answer, Response};
 
 use super::World;
 use crate::fault::Moment;

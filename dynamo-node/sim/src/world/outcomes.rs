@@ -3,9 +3,9 @@
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::{FinalOutcome, Reply, Service};
 use dynamo_core::metadata::VersionId;
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::admin::Done;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::Done;
 
 use super::World;
 use crate::check::Check;

@@ -1,8 +1,8 @@
 //! Checks and counts the changes of the replication factor when their operations end.
 
 use dynamo_core::metadata::ClusterState;
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::plan::Change;
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::plan::Change;
 
 use super::World;
 use crate::check::Check;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use dynamo_core::metadata::{ClusterMetadata, ClusterState, VersionId};
 use dynamo_core::record::row::Row;
 use dynamo_core::version::Dot;
-use shared::id::{Name, NodeId};
-use shared::token::PartitionId;
-use shared::wire::cluster::Phase;
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::plan::Change;
-use shared::wire::status::Liveness;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::Phase;
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::status::Liveness;
 
 use super::{World, quorum_of};
 use crate::check::Check;

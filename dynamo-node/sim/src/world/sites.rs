@@ -2,7 +2,7 @@
 //!
 //! Site 0 is never removed. Clients whose checks need one site's guarantees stay there.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::World;
 

@@ -1,8 +1,8 @@
 //! Checks the nodes' status reports against the simulation's true state.
 
 use dynamo_core::interface::message::{Body, Transfer};
-use shared::wire::node::NodeReport;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::status::Liveness;
 
 use super::World;
 use crate::check::Check;

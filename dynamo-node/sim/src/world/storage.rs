@@ -8,8 +8,8 @@ use dynamo_core::record::{Garbage, Motion, Record, RecordHash};
 use dynamo_core::store::{OpKind, Outcome, QuarantineProgress, StoreOp, StoreQuery, Ticket, WriteResult};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Dot;
-use shared::id::NodeId;
-use shared::wire::cluster::Phase;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::cluster::Phase;
 
 use super::{World, quorum_of};
 use crate::disk::{Reached, Task};

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Backlog, Body, expiry_ms};
-use shared::wire::Protocol;
-use shared::wire::frame::Traffic;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::frame::Traffic;
 
 use super::World;
 use super::distance::Distance;

@@ -6,9 +6,9 @@ use dynamo_core::metadata::ClusterState;
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::version::Dot;
-use shared::id::{NodeId, PlanId};
-use shared::token::PartitionId;
-use shared::wire::plan::Plan;
+use dynamo_types::id::{NodeId, PlanId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::plan::Plan;
 
 use super::World;
 use super::exemptions::low_quorums;

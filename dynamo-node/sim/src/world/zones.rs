@@ -2,8 +2,8 @@
 
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
-use shared::id::NodeId;
-use shared::token::Token;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Token;
 
 use super::World;
 use crate::event::Local;

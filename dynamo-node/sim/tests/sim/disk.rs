@@ -13,12 +13,12 @@ use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::CausalContext;
 use dynamo_sim::disk::{Disk, Stop, Task};
 use dynamo_sim::rng::Rng;
-use shared::id::{BucketId, RequestId};
-use shared::key::Key;
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::conflict::Circumstances;
+use dynamo_types::id::{BucketId, RequestId};
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::conflict::Circumstances;
 
 const SWEPT: PartitionId = PartitionId(2);
 const ROWS: usize = 12;

@@ -8,9 +8,9 @@ use dynamo_sim::mutant::Mutant;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
 use dynamo_sim::wan::Wan;
-use shared::quorum::Quorum;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
 
 /// A cluster with majority quorums, whose N will take these values.
 fn setup(nodes: usize, factors: [u8; 2]) -> Setup {

@@ -4,13 +4,13 @@ use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::quorum::Quorum;
-use shared::wire::admin::{Commit, Done};
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::{Commit, Done};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
 
 fn join(number: usize) -> Change {
     Change::Join { node: name(number), weight: 1, zone: None }
@@ -20,7 +20,7 @@ fn leave(number: usize) -> Change {
     Change::Leave { node: name(number) }
 }
 
-fn name(number: usize) -> shared::id::Name {
+fn name(number: usize) -> dynamo_types::id::Name {
     format!("n{number}").parse().expect("a plain name")
 }
 

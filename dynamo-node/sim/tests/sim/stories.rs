@@ -5,10 +5,10 @@ use dynamo_core::interface::input::{Input, Intake};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::Setup;
-use shared::context::Context;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::quorum::Quorum;
+use dynamo_types::context::Context;
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::quorum::Quorum;
 
 const YEAR_MS: i64 = 365 * 24 * 60 * 60 * 1_000;
 
@@ -300,7 +300,7 @@ fn load_shedding_preserves_throughput_at_double_capacity() {
     );
 }
 
-fn as_gateway(call: CallId, mut request: shared::wire::rpc::Request, intake: Intake) -> Input {
+fn as_gateway(call: CallId, mut request: dynamo_types::wire::rpc::Request, intake: Intake) -> Input {
     if matches!(intake, Intake::Single | Intake::Pipelined) {
         request.timeout_ms = 5_000;
     }

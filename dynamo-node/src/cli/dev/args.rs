@@ -5,8 +5,8 @@
 
 use std::path::PathBuf;
 
-use shared::id::Name;
-use shared::token::Partitions;
+use dynamo_types::id::Name;
+use dynamo_types::token::Partitions;
 
 use super::zones::{ZONES_MAX, parse_bandwidth, parse_latency, parse_loss};
 use crate::cli::help::TEMPLATE;

@@ -6,15 +6,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::{Administrator, Answers, ClientError, Observer, Profile, Settings};
-use shared::id::{Name, NodeId};
-use shared::key::VALUE_BYTES_MAX_DEFAULT;
-use shared::level::Durability;
-use shared::wire::Plane;
-use shared::wire::admin::{Init, InitMember};
-use shared::wire::cluster::Status;
-use shared::wire::control::Query;
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::status::{Liveness, Whoami};
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::admin::{Init, InitMember};
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::status::{Liveness, Whoami};
 use tokio::time::{Instant, sleep};
 
 use super::error::DevError;

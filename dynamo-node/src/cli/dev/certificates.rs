@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use dynamo_client::Pair;
 use dynamo_transport::authority::{Authority, Subject, Window};
 use dynamo_transport::{AuthorityError, Role};
-use shared::id::{ClusterId, NodeId};
+use dynamo_types::id::{ClusterId, NodeId};
 
 use super::error::DevError;
 use super::layout::{Layout, NodeDir, parse_name};

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use dynamo_client::{Profile, Profiles};
-use shared::id::Name;
-use shared::wire::cluster::Status;
+use dynamo_types::id::Name;
+use dynamo_types::wire::cluster::Status;
 
 use super::args::DevArgs;
 use super::children::{Children, NodeExit};
@@ -243,7 +243,7 @@ mod tests {
         let args = DevArgs {
             dir: Some(home.join("dev")),
             base_port: Some(0),
-            partitions: Some(shared::token::Partitions::new(16).unwrap()),
+            partitions: Some(dynamo_types::token::Partitions::new(16).unwrap()),
             ..DevArgs::default()
         };
         let layout = Layout::of(&args).unwrap();

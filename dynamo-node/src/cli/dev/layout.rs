@@ -20,8 +20,8 @@ use std::path::{Path, PathBuf};
 
 use dynamo_client::Pair;
 use dynamo_transport::{Role, files};
+use dynamo_types::id::Name;
 use etcetera::BaseStrategy;
-use shared::id::Name;
 
 use super::args::DevArgs;
 use super::error::DevError;
@@ -176,7 +176,7 @@ impl NodeDir {
 }
 
 pub(super) fn parse_name(text: &str) -> Result<Name, DevError> {
-    text.parse().map_err(|error: shared::id::NotAName| DevError::Usage(error.to_string()))
+    text.parse().map_err(|error: dynamo_types::id::NotAName| DevError::Usage(error.to_string()))
 }
 
 fn node_name(number: usize) -> String {

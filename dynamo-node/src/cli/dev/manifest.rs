@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 
 use dynamo_transport::files;
+use dynamo_types::id::Name;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
-use shared::quorum::Quorum;
-use shared::token::Partitions;
 
 use super::args::DevArgs;
 use super::error::DevError;

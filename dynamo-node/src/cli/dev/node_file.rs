@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use dynamo_types::id::Name;
 use serde::Serialize;
-use shared::id::Name;
 
 use super::error::DevError;
 use super::layout::{Layout, NodeDir, write_toml};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use dynamo_client::{Profile, Profiles};
 use dynamo_transport::Role;
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 use super::error::DevError;
 use super::layout::Layout;

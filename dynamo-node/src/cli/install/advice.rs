@@ -1,7 +1,7 @@
 //! What to do when a bundle fails the node's checks. A data directory may be the last copy, so no hint discards one.
 
 use dynamo_transport::Identity;
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use crate::config::Config;
 use crate::daemon::advertised;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use dynamo_transport::{Clock, Identity};
-use shared::wire::node::ValidityPeriod;
+use dynamo_types::wire::node::ValidityPeriod;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -113,7 +113,7 @@ pub(crate) async fn watch(mut certificates: watch::Receiver<impl Expiring>, cloc
 #[cfg(test)]
 mod tests {
     use dynamo_transport::{Authority, Subject, Window};
-    use shared::id::{ClusterId, NodeId};
+    use dynamo_types::id::{ClusterId, NodeId};
 
     use super::*;
 

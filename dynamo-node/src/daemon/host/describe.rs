@@ -6,7 +6,7 @@ use std::{env, fs};
 use dynamo_cli::sandbox::is_service;
 use dynamo_client::findings::viewpoint::{host_name, summary};
 use dynamo_transport::Identity;
-use shared::wire::vitals::Machine;
+use dynamo_types::wire::vitals::Machine;
 
 use crate::config::Config;
 

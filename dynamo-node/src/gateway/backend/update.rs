@@ -1,10 +1,10 @@
 //! Conditional writes.
 
 use dynamo_core::record::update::{Environment, check_enabled};
-use shared::error::Failure;
-use shared::key::Key;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::update::{Update, Updated};
+use dynamo_types::error::Failure;
+use dynamo_types::key::Key;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::update::{Update, Updated};
 
 use super::{Backend, Bucket, unexpected_response};
 

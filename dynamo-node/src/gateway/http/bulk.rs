@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use dynamo_types::error::Failure;
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::{KEYS_PAGE_MAX, Put};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shared::error::Failure;
-use shared::key::Key;
-use shared::wire::client::{KEYS_PAGE_MAX, Put};
 
 use super::key::context;
 use super::lines::Lines;

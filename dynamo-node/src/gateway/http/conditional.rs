@@ -1,10 +1,10 @@
 //! Writes with `If-Match` or `If-None-Match`.
 
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::update::{Expiry, Operation, Precondition, Update, Updated, Version};
 use hyper::header::{IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 use hyper::{HeaderMap, StatusCode};
-use shared::error::{Failure, Outcome};
-use shared::key::{Key, Value};
-use shared::wire::update::{Expiry, Operation, Precondition, Update, Updated, Version};
 
 use super::Call;
 use super::etag::{if_match, if_none_match, precondition_failed, with_etag};

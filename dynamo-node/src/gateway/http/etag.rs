@@ -1,10 +1,10 @@
 //! Entity tags, which are key versions, and the preconditions on them (RFC 9110, section 13).
 
 use dynamo_core::version::context::CausalContext;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::wire::update::{Precondition, Version};
 use hyper::header::{ETAG, IF_MATCH, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
-use shared::error::ErrorCode;
-use shared::wire::update::{Precondition, Version};
 
 use super::headers::list;
 use super::render::{HttpResponse, Problem, with_header};

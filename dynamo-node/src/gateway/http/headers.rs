@@ -1,11 +1,11 @@
 //! The request headers that choose a representation, and those that a write cannot honour.
 
+use dynamo_types::error::ErrorCode;
 use hyper::header::{
     ACCEPT, CONTENT_ENCODING, CONTENT_RANGE, HeaderName, IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE,
     TRANSFER_ENCODING,
 };
 use hyper::{HeaderMap, StatusCode};
-use shared::error::ErrorCode;
 
 use super::render::Problem;
 

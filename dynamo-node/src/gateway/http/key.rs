@@ -3,14 +3,14 @@
 use std::pin::pin;
 
 use dynamo_core::version::context::open;
+use dynamo_types::context::Context;
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::update::Version;
 use hyper::header::{HeaderName, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
-use shared::context::Context;
-use shared::error::{ErrorCode, Failure};
-use shared::key::{Key, Value};
-use shared::token::Token;
-use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::update::Version;
 use tokio::time::sleep;
 use xxhash_rust::xxh3::xxh3_128;
 

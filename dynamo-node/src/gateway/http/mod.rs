@@ -32,6 +32,8 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::id::Name;
 use hyper::body::Incoming;
 use hyper::header::{
     ALLOW, AUTHORIZATION, CACHE_CONTROL, CONNECTION, HOST, ORIGIN, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
@@ -43,8 +45,6 @@ use hyper::{HeaderMap, Method, Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
-use shared::error::{ErrorCode, Failure};
-use shared::id::Name;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{interval, sleep};
 

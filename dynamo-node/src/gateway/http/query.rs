@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use dynamo_types::key::Key;
+use dynamo_types::quantity;
 use percent_encoding::percent_decode_str;
-use shared::key::Key;
-use shared::quantity;
 
 use super::render::{self, Problem};
 

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::key::Value;
 use http_body_util::BodyExt;
 use hyper::StatusCode;
 use hyper::body::{Body, Incoming};
-use shared::error::{ErrorCode, Failure};
-use shared::key::Value;
 use tokio::time::{Instant, timeout};
 
 use super::render::Problem;

@@ -4,10 +4,10 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::wire::client::Get;
-use shared::wire::update::Version;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::Get;
+use dynamo_types::wire::update::Version;
 use tokio::sync::watch;
 use tokio::time::sleep;
 

@@ -17,8 +17,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use shared::error::Failure;
-use shared::wire::client::Got;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::client::Got;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 

@@ -3,10 +3,10 @@
 use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
+use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use shared::key::VALUE_BYTES_MAX_DEFAULT;
 
 use super::{Charge, Priority, SMALL_BYTES};
 use crate::gateway::access::Access;

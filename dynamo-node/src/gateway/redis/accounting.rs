@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
-use shared::error::ErrorCode;
+use dynamo_types::error::ErrorCode;
 
 use super::codec::{Error, Outcome, Prefix, Reply};
 use super::database::Database;

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use dynamo_core::record::update::Draft;
-use shared::error::Failure;
-use shared::id::Name;
-use shared::key::Key;
-use shared::wire::types::DataType;
-use shared::wire::update::{Operation, OperationError, Output};
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
+use dynamo_types::wire::types::DataType;
+use dynamo_types::wire::update::{Operation, OperationError, Output};
 
 use super::codec::{Error, OK, Outcome, Reply};
 use super::collections::{Algebra, View};

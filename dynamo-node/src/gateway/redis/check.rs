@@ -5,7 +5,7 @@
 use std::slice;
 
 use bytes::Bytes;
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 use super::codec::{Error, Prefix};
 use super::database::{Database, parse_key};

@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use shared::context::Context;
-use shared::token::Token;
+use dynamo_types::context::Context;
+use dynamo_types::token::Token;
 
 use crate::gateway::memory::{Charge, Memory, Pool, Priority};
 

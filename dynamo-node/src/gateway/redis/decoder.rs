@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::error::ErrorCode;
+use dynamo_types::error::ErrorCode;
 
 use super::codec::{BYTES_MAX, Error, integer};
 use super::inline;

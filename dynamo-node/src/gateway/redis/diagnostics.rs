@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
-use shared::wire::clients::Port;
-use shared::wire::slowlog::{SlowLogQuery, SlowRequest};
-use shared::wire::types::Collection;
+use dynamo_types::wire::clients::Port;
+use dynamo_types::wire::slowlog::{SlowLogQuery, SlowRequest};
+use dynamo_types::wire::types::Collection;
 
 use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
 use super::database::{Database, parse_key};

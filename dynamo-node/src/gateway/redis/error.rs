@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use shared::error::{ErrorCode, Failure, Outcome};
+use dynamo_types::error::{ErrorCode, Failure, Outcome};
 
 use crate::gateway::memory::Exhausted;
 

@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use dynamo_core::record::update::Draft;
-use shared::error::ErrorCode;
-use shared::id::Name;
-use shared::key::Key;
-use shared::wire::clients::Credential;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
+use dynamo_types::wire::clients::Credential;
 
 use super::call::Combine;
 use super::codec::{self, Error, Outcome, Prefix, Reply, integer};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use dynamo_types::error::Failure;
+use dynamo_types::key::Key;
+use dynamo_types::wire::update::{OPERATIONS_MAX, Version};
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
-use shared::error::Failure;
-use shared::key::Key;
-use shared::wire::update::{OPERATIONS_MAX, Version};
 
 use super::CONCURRENCY_MAX;
 use super::call::{Call, Combine};

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use dynamo_core::gateway::{Condition, Expiry};
-use shared::wire::update::Operation;
+use dynamo_types::wire::update::Operation;
 
 use super::call::{Call, Format};
 use super::codec::{Error, integer, keyword};

@@ -8,8 +8,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dynamo_types::error::ErrorCode;
 use futures_util::future::select;
-use shared::error::ErrorCode;
 use tokio::time::{Instant, sleep};
 
 use super::codec::{Error, Prefix};

@@ -5,13 +5,13 @@ use std::slice;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use dynamo_types::key::Key;
+pub(super) use dynamo_types::redis::matches;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::KEYS_PAGE_MAX;
+use dynamo_types::wire::types::DataType;
+use dynamo_types::wire::update::Operation;
 use futures_util::future::{join_all, try_join_all};
-use shared::key::Key;
-pub(super) use shared::redis::matches;
-use shared::token::Token;
-use shared::wire::client::KEYS_PAGE_MAX;
-use shared::wire::types::DataType;
-use shared::wire::update::Operation;
 
 use super::CONCURRENCY_MAX;
 use super::call::type_name;

@@ -11,11 +11,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use dynamo_core::record::update::{Change, Draft};
-use shared::error::{ErrorCode, Failure};
-use shared::id::{BucketId, Name};
-use shared::key::Key;
-use shared::wire::clients::Credential;
-use shared::wire::update::{Update, Version};
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::key::Key;
+use dynamo_types::wire::clients::Credential;
+use dynamo_types::wire::update::{Update, Version};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 

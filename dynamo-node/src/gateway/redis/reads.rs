@@ -3,9 +3,9 @@
 use std::sync::{Arc, Weak};
 
 use dynamo_core::record::update::Draft;
-use shared::context::Context;
-use shared::key::Key;
-use shared::wire::update::Operation;
+use dynamo_types::context::Context;
+use dynamo_types::key::Key;
+use dynamo_types::wire::update::Operation;
 use tokio::sync::Mutex;
 
 use super::call::Call;

@@ -5,9 +5,9 @@
 //! was read, and the copy is undone if the source has changed.
 
 use bytes::Bytes;
-use shared::error::{Failure, Outcome::Unchanged};
-use shared::key::Key;
-use shared::wire::update::{Contents, Expiry, Operation, Update, Updated, Version};
+use dynamo_types::error::{Failure, Outcome::Unchanged};
+use dynamo_types::key::Key;
+use dynamo_types::wire::update::{Contents, Expiry, Operation, Update, Updated, Version};
 
 use super::call::explain;
 use super::codec::{Error, OK, Outcome};

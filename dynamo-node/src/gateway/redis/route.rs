@@ -4,11 +4,11 @@ use std::slice;
 
 use dynamo_core::gateway::{Command, Condition, is_conditionally_written};
 use dynamo_core::record::update::Draft;
-use shared::error::{ErrorCode, Failure};
-use shared::key::Key;
-use shared::wire::client::Got;
-use shared::wire::types::DataType;
-use shared::wire::update::{Contents, Operation, Output, SetCondition, Update, Version};
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::types::DataType;
+use dynamo_types::wire::update::{Contents, Operation, Output, SetCondition, Update, Version};
 
 use super::call::{Call, Combine};
 use super::codec::{Error, Outcome};

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 use std::{fmt, slice};
 
 use bytes::Bytes;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::KEYS_PAGE_MAX;
+use dynamo_types::wire::clients::Credential;
+use dynamo_types::wire::update::Expiry;
 use futures_util::future::try_join_all;
-use shared::error::ErrorCode;
-use shared::key::Key;
-use shared::wire::client::KEYS_PAGE_MAX;
-use shared::wire::clients::Credential;
-use shared::wire::update::Expiry;
 
 use super::codec::{Error, OK, Outcome, Prefix, Reply, keyword};
 use super::database::{Database, parse_key};

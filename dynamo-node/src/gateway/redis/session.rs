@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use bytes::Bytes;
+use dynamo_types::error::Failure;
 use futures_util::FutureExt;
-use shared::error::Failure;
 
 use super::call::Parse;
 use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};

@@ -6,10 +6,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use dynamo_core::gateway::{Command, Expiry};
+use dynamo_types::error::Failure;
+use dynamo_types::key::Value;
+use dynamo_types::wire::update::{Operation, SetCondition};
 use futures_util::future::{join_all, try_join_all};
-use shared::error::Failure;
-use shared::key::Value;
-use shared::wire::update::{Operation, SetCondition};
 
 use super::CONCURRENCY_MAX;
 use super::call::{Call, Format};

@@ -4,10 +4,10 @@ use std::slice;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use dynamo_types::key::Key;
+use dynamo_types::wire::update::Operation;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use shared::key::Key;
-use shared::wire::update::Operation;
 
 use super::call::{Call, Combine, Format, Parse};
 use super::codec::{Error, Outcome, keyword};
@@ -323,6 +323,6 @@ mod tests {
     fn the_tools_know_every_command() {
         let mut served: Vec<_> = COMMANDS.iter().map(|command| command.name).collect();
         served.sort_unstable();
-        assert_eq!(served, shared::redis::commands().collect::<Vec<_>>());
+        assert_eq!(served, dynamo_types::redis::commands().collect::<Vec<_>>());
     }
 }

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use dynamo_types::error::Outcome as Effect;
+use dynamo_types::key::Key;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::update::{OPERATIONS_MAX, Operation};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use shared::error::Outcome as Effect;
-use shared::key::Key;
-use shared::map::ConflictPolicy;
-use shared::wire::update::{OPERATIONS_MAX, Operation};
 use tokio::time::Instant;
 
 use super::accounting::Running;

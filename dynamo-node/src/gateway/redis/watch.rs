@@ -1,9 +1,9 @@
 //! WATCH: the version that a key must still have at the next `EXEC`.
 
 use bytes::Bytes;
-use shared::key::Key;
-use shared::wire::client::ClockEntry;
-use shared::wire::update::Version;
+use dynamo_types::key::Key;
+use dynamo_types::wire::client::ClockEntry;
+use dynamo_types::wire::update::Version;
 
 use super::codec::{Error, OK, Outcome};
 use super::database::{Database, parse_key};

@@ -1,8 +1,8 @@
 //! Fixed-size traffic counters and latency histogram.
 
-use shared::id::BucketId;
-use shared::wire::clients::Traffic;
-use shared::wire::telemetry::Histogram;
+use dynamo_types::id::BucketId;
+use dynamo_types::wire::clients::Traffic;
+use dynamo_types::wire::telemetry::Histogram;
 
 use super::window::Sum;
 

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
-use shared::id::BucketId;
-use shared::token::Token;
-use shared::wire::balance::KeyTraffic;
-use shared::wire::clients::ClientId;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::balance::KeyTraffic;
+use dynamo_types::wire::clients::ClientId;
 
 use super::{Clients, lock};
 

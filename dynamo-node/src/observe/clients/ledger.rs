@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::error::ErrorCode;
-use shared::id::Name;
-use shared::wire::clients::{ClientId, Credential, Port, Traffic};
+use dynamo_types::error::ErrorCode;
+use dynamo_types::id::Name;
+use dynamo_types::wire::clients::{ClientId, Credential, Port, Traffic};
 
 use super::counts::Counts;
 use super::service::ServiceLog;

@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use bytes::Bytes;
-use shared::error::ErrorCode;
-use shared::id::{BucketId, Name};
-use shared::wire::clients::{ClientId, Credential, Port};
-use shared::wire::service::ServiceReport;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::wire::clients::{ClientId, Credential, Port};
+use dynamo_types::wire::service::ServiceReport;
 
 use super::counts::Counts;
 use super::{Clients, lock};

@@ -39,9 +39,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use dynamo_core::metadata::ClusterMetadata;
-use shared::error::ErrorCode;
-use shared::id::{BucketId, Name};
-use shared::wire::clients::{Credential, Port};
+use dynamo_types::error::ErrorCode;
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::wire::clients::{Credential, Port};
 use tokio::sync::watch;
 
 use self::key_sample::KeySample;

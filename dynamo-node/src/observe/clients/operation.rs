@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use shared::error::{ErrorCode, Failure};
-use shared::id::{BucketId, NodeId};
-use shared::key::{Key, Value};
-use shared::token::Token;
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::slowlog::{SlowRequest, Timing};
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::{Key, Value};
+use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::slowlog::{SlowRequest, Timing};
 
 use super::key_sample::{Sampled, is_sampled};
 use super::{ErrorKey, Meter, RequestKind, work};

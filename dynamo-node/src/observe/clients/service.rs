@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use shared::error::ErrorCode;
-use shared::wire::service::{Outcomes, PRESENT_SECONDS, ServiceReport, TARGET_US};
-use shared::wire::telemetry::Resolution;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::wire::service::{Outcomes, PRESENT_SECONDS, ServiceReport, TARGET_US};
+use dynamo_types::wire::telemetry::Resolution;
 
 use super::window::Moment;
 use super::{Clients, Meter, lock};

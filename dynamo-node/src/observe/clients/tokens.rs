@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use dynamo_core::metadata::ClusterState;
-use shared::id::Name;
-use shared::wire::access::SecretHash;
+use dynamo_types::id::Name;
+use dynamo_types::wire::access::SecretHash;
 
 use super::lock;
 

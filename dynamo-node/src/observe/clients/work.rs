@@ -3,12 +3,12 @@
 //! Requests share threads, packets and syncs, so their CPU time cannot be measured singly. Latency would blame the
 //! clients that wait. The weights are rounded from a release build with three replicas.
 
-use shared::error::ErrorCode;
-use shared::key::Value;
-use shared::wire::clients::Traffic;
-use shared::wire::rpc::Answer;
-use shared::wire::slowlog::Timing;
-use shared::wire::update::Contents;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::key::Value;
+use dynamo_types::wire::clients::Traffic;
+use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::slowlog::Timing;
+use dynamo_types::wire::update::Contents;
 
 /// Parsing and answering, even if the request is refused.
 const REQUEST_US: u64 = 5;

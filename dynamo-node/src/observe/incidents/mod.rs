@@ -9,11 +9,13 @@ use std::collections::{BTreeMap, VecDeque};
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::time::Now;
-use shared::id::{Boot, NodeId};
-use shared::wire::checkup::{ReceivedStartFailure, StartFailure};
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::status::Liveness;
-use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::checkup::{ReceivedStartFailure, StartFailure};
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::vitals::{
+    Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals,
+};
 
 use self::outages::Outages;
 use self::siblings::SiblingScan;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use shared::wire::node::{Outage, OutageKind, PeerLink};
+use dynamo_types::wire::node::{Outage, OutageKind, PeerLink};
 
 use super::HOUR_MS;
 

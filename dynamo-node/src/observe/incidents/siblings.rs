@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 
 use dynamo_core::metadata::ClusterState;
 use dynamo_core::time::Instant;
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictsAsked, ConflictsPage};
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictsAsked, ConflictsPage};
 
 const KEYS_MAX: usize = 64;
 

@@ -5,8 +5,8 @@
 //! retains less history.
 
 use dynamo_core::time::Instant;
-use shared::id::{Boot, NodeId};
-use shared::wire::telemetry::{Packed, Page, Resolution, Sample, Since};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::telemetry::{Packed, Page, Resolution, Sample, Since};
 
 use super::exposition;
 use super::history::History;
@@ -147,7 +147,7 @@ fn pack(mut sample: Sample, fine_bytes_max: usize) -> Packed {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, Start, StoredRange};
+    use dynamo_types::wire::telemetry::{AnswerSample, Histogram, PeerSample, Start, StoredRange};
 
     use super::super::recorder::Recorder;
     use super::super::recorder::tests::{WALL_MS, answered, at_ms};

@@ -1,7 +1,7 @@
 //! Statistics and metrics of per-key consensus.
 
 use dynamo_core::interface::measure::Decision;
-use shared::wire::conditional::{ConditionalReport, ConditionalStats};
+use dynamo_types::wire::conditional::{ConditionalReport, ConditionalStats};
 
 use super::{live, totals};
 use crate::observe::prometheus::Page;

@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
-use shared::id::{Boot, NodeId};
-use shared::wire::status::Liveness;
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::status::Liveness;
 
 use super::totals::{Answers, BOUNDS_US, Latencies, Operations, Peer, Totals};
 use crate::observe::prometheus::{Labels, Page, seconds};
@@ -200,9 +200,9 @@ fn maintenance(page: &mut Page, totals: &Totals) {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::repair::{Comparison, ComparisonPurpose};
-    use shared::wire::status::{CompactionStatus, StoreStatus};
-    use shared::wire::telemetry::{
+    use dynamo_types::wire::repair::{Comparison, ComparisonPurpose};
+    use dynamo_types::wire::status::{CompactionStatus, StoreStatus};
+    use dynamo_types::wire::telemetry::{
         AnswerSample, Histogram, OtherSample, PeerSample, RangeSample, Sample, StateSample,
     };
 

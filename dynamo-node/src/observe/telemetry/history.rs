@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use shared::id::{Boot, NodeId};
-use shared::wire::telemetry::{Cursor, PAGE_BYTES_MAX, Packed, Page, Resolution, Start};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::telemetry::{Cursor, PAGE_BYTES_MAX, Packed, Page, Resolution, Start};
 
 /// The most recent samples of one resolution.
 #[derive(Debug)]
@@ -87,10 +87,10 @@ fn bytes_of(packed: &Packed) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire;
-    use shared::wire::control::{QueryResult, Report};
-    use shared::wire::frame::PAYLOAD_BYTES_MAX;
-    use shared::wire::telemetry::{Sample, Since};
+    use dynamo_types::wire;
+    use dynamo_types::wire::control::{QueryResult, Report};
+    use dynamo_types::wire::frame::PAYLOAD_BYTES_MAX;
+    use dynamo_types::wire::telemetry::{Sample, Since};
 
     use super::*;
 

@@ -5,9 +5,9 @@
 //! eighth per second, which gives an exponential moving average over about eight seconds. A token is an
 //! unkeyed hash that clients cannot choose, so its bits serve as the sketch's four hashes.
 
-use shared::id::BucketId;
-use shared::token::Token;
-use shared::wire::telemetry::HotKey;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::telemetry::HotKey;
 
 use dynamo_core::interface::measure::Kind;
 use dynamo_core::record::row::Row;
@@ -164,7 +164,7 @@ fn columns(token: Token) -> [usize; ROWS] {
 
 #[cfg(test)]
 mod tests {
-    use shared::key::Key;
+    use dynamo_types::key::Key;
 
     use super::*;
 

@@ -1,13 +1,13 @@
 //! The counters and histograms of the current second.
 
 use dynamo_core::interface::measure::{Ending, Kind};
-use hdrhistogram::Histogram as Hdr;
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::token::Token;
-use shared::wire::telemetry::{
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Token;
+use dynamo_types::wire::telemetry::{
     AnswerSample, Histogram, OperationSample, PeerSample, RangeSample, Sample, range_of,
 };
+use hdrhistogram::Histogram as Hdr;
 
 /// The histograms' upper bound. Requests time out earlier, and longer latencies are clamped to it.
 const LATENCY_US_MAX: u64 = 60_000_000;

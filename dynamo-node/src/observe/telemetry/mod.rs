@@ -10,7 +10,7 @@
 //! | `totals`, `exposition` | cumulative metrics in the Prometheus format |
 //!
 //! The runtime owns the recorder, so recording takes no lock. The example `telemetry_cost` measures the
-//! overhead. Tools poll for samples: see [`shared::wire::telemetry`].
+//! overhead. Tools poll for samples: see [`dynamo_types::wire::telemetry`].
 
 pub mod archive;
 pub(crate) mod conditional;

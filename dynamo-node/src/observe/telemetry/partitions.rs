@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use shared::token::PartitionId;
-use shared::wire::balance::{LoadReport, PartitionTraffic, WINDOW_SECONDS_MAX};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::balance::{LoadReport, PartitionTraffic, WINDOW_SECONDS_MAX};
 
 /// Counts without the idle partitions.
 pub(crate) type Active = Vec<(PartitionId, PartitionTraffic)>;

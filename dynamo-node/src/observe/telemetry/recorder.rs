@@ -21,11 +21,11 @@ use std::collections::BTreeSet;
 use dynamo_core::interface::measure::Measure;
 use dynamo_core::metadata::ClusterState;
 use dynamo_core::time::{Instant, Now};
-use shared::id::BucketId;
-use shared::token::Token;
-use shared::wire::conditional::ConditionalStats;
-use shared::wire::rpc::Verb;
-use shared::wire::telemetry::Sample;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::conditional::ConditionalStats;
+use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::telemetry::Sample;
 
 use super::conditional::Counts;
 use super::hottest::{HotKeys, REPORTED_MAX};
@@ -178,9 +178,9 @@ pub(super) mod tests {
     use dynamo_core::interface::measure::{Ending, Kind};
     use dynamo_core::record::row::Row;
     use dynamo_core::time::Timestamp;
-    use shared::id::{BucketId, NodeId};
-    use shared::key::Key;
-    use shared::token::PartitionId;
+    use dynamo_types::id::{BucketId, NodeId};
+    use dynamo_types::key::Key;
+    use dynamo_types::token::PartitionId;
 
     use super::*;
 

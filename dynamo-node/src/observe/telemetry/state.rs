@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::time::Instant;
-use shared::id::NodeId;
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::operation::{Transfer, TransferStage};
-use shared::wire::status::{Counters, Liveness};
-use shared::wire::telemetry::{OtherSample, Sample, StateSample, StoredRange};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::operation::{Transfer, TransferStage};
+use dynamo_types::wire::status::{Counters, Liveness};
+use dynamo_types::wire::telemetry::{OtherSample, Sample, StateSample, StoredRange};
 
 /// The maximum number of transfers in a sample.
 const TRANSFERS_MAX: usize = 32;
@@ -127,8 +127,8 @@ fn to_u32(count: usize) -> u32 {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use shared::id::OperationId;
-    use shared::token::PartitionId;
+    use dynamo_types::id::OperationId;
+    use dynamo_types::token::PartitionId;
 
     use super::*;
 

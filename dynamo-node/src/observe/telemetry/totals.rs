@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::status::Counters;
-use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, Sample, StateSample, StoredRange};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::status::Counters;
+use dynamo_types::wire::telemetry::{
+    AnswerSample, Histogram, OperationSample, Sample, StateSample, StoredRange,
+};
 
 /// The upper bounds of the histogram buckets. An overflow bucket follows the last.
 pub(super) const BOUNDS_US: [u32; 14] = [

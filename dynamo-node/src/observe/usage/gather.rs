@@ -5,14 +5,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_core::metadata::ClusterState;
+use dynamo_types::compat::encode_query;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::control::{FromReport, Query, QueryResult};
+use dynamo_types::wire::protocol::decode_from;
+use dynamo_types::wire::usage::{BucketUsage, PartitionUsage, Usage, UsageReport};
 use futures_util::future::join_all;
-use shared::compat::encode_query;
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::Plane;
-use shared::wire::control::{FromReport, Query, QueryResult};
-use shared::wire::protocol::decode_from;
-use shared::wire::usage::{BucketUsage, PartitionUsage, Usage, UsageReport};
 use tokio::time::Instant;
 
 use super::Sources;

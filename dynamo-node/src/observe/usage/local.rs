@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use dynamo_core::metadata::ClusterState;
-use shared::error::Failure;
-use shared::token::PartitionId;
-use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
+use dynamo_types::error::Failure;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
 
 use super::Sources;
 

@@ -12,15 +12,15 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::metadata::{ClusterMetadata, ClusterState};
 use dynamo_transport::{Endpoint, Pool};
-use shared::error::Failure;
-use shared::id::{BucketId, NodeId};
-use shared::token::PartitionId;
-use shared::wire::node::NodeReport;
-use shared::wire::rpc::{Request, Stamping, Verb};
-use shared::wire::status::Liveness;
-use shared::wire::trace::Traced;
-use shared::wire::update::Operation;
-use shared::wire::usage::UsageReport;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::rpc::{Request, Stamping, Verb};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::trace::Traced;
+use dynamo_types::wire::update::Operation;
+use dynamo_types::wire::usage::UsageReport;
 use tokio::sync::{Mutex, watch};
 
 use crate::store::UsageReader;

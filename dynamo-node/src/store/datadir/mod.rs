@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 
 use dynamo_core::durable::PersistentState;
 use dynamo_transport::files::{self, Writers};
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::wire::Protocol;
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::wire::Protocol;
 
 use super::compat::{format_of, is_other_format};
 use super::engine::EngineError;

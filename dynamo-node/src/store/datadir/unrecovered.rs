@@ -2,8 +2,8 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use shared::token::PartitionId;
-use shared::wire::node::UnrecoveredLoss;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::node::UnrecoveredLoss;
 
 use super::DataDir;
 use crate::store::error::OpenError;

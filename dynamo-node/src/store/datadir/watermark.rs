@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use shared::id::Boot;
+use dynamo_types::id::Boot;
 
 use crate::store::engine::journal::BatchId;
 use crate::store::engine::{Engine, RowWrite};

@@ -11,9 +11,9 @@ use super::strategy::{TABLE_BYTES, level0_limit, strategy};
 use super::writeback::TableFiles;
 use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
+use dynamo_types::wire::status::CompactionStatus;
 use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AbstractTree, AnyTree, InternalValue, SeqNo, Table, TableId};
-use shared::wire::status::CompactionStatus;
 
 /// The size limit for a major compaction, which then takes a few seconds.
 pub(crate) const MAJOR_BYTES_MAX: u64 = 256 * 1024 * 1024;
@@ -242,7 +242,7 @@ mod tests {
     use std::time::Duration;
 
     use byteview::ByteView;
-    use shared::level::Durability;
+    use dynamo_types::level::Durability;
 
     use super::*;
     use crate::store::StoreConfig;

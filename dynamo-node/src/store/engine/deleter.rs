@@ -190,7 +190,7 @@ mod tests {
     use std::time::Instant;
 
     use byteview::ByteView;
-    use shared::level::Durability;
+    use dynamo_types::level::Durability;
 
     use super::super::flush::Flusher;
     use super::super::live_files::journal_path;

@@ -63,10 +63,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use byteview::ByteView;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::{Feature, Protocol};
 use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode};
 use lsm_tree::AnyTree;
-use shared::level::Durability;
-use shared::wire::{Feature, Protocol};
 use smallvec::SmallVec;
 
 use super::config::StoreConfig;

@@ -71,7 +71,7 @@ fn unpartitioned(table: &Table) -> impl Iterator<Item = BlockHandle> + use<> {
 #[cfg(test)]
 mod tests {
     use byteview::ByteView;
-    use shared::level::Durability;
+    use dynamo_types::level::Durability;
 
     use super::*;
     use crate::store::StoreConfig;

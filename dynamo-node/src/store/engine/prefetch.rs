@@ -158,7 +158,7 @@ fn read_from_page_cache(_: &File, _: BlockHandle) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use shared::level::Durability;
+    use dynamo_types::level::Durability;
 
     use super::*;
     use crate::store::StoreConfig;

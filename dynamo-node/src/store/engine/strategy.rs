@@ -74,9 +74,9 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
+    use dynamo_types::level::Durability;
     use lsm_tree::config::CompressionPolicy;
     use lsm_tree::{Config, SeqNo, SequenceNumberCounter};
-    use shared::level::Durability;
     use xxhash_rust::xxh3::xxh3_64;
 
     use super::*;

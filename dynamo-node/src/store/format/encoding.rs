@@ -10,11 +10,11 @@ use dynamo_core::durable::PersistentState;
 use dynamo_core::record::{Encoded, Garbage, Record, RecordHash, Summary};
 use dynamo_core::store::{Corrupt, HintBody, PurgeEpoch, QuarantineEntry};
 use dynamo_core::version::Actor;
-use shared::wire::conflict::ConflictNote;
-use shared::wire::protocol::{
+use dynamo_types::wire::conflict::ConflictNote;
+use dynamo_types::wire::protocol::{
     decode_first, decode_from, decode_plain, encode_oldest, encode_plain, with_plain,
 };
-use shared::wire::{NotAMessage, Protocol};
+use dynamo_types::wire::{NotAMessage, Protocol};
 
 use super::sizes::{RANGES_PER_ROW, RangeSize};
 use crate::store::compat::state_format;
@@ -184,7 +184,7 @@ pub(crate) fn decode_u64(bytes: &[u8]) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::conflict::Cause;
+    use dynamo_types::wire::conflict::Cause;
 
     use super::*;
     use crate::store::format::layout::{RANGE, ranges_key};

@@ -24,9 +24,9 @@ use std::ops::Bound;
 use byteview::ByteView;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::Corrupt;
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::token::{PartitionId, Token};
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::token::{PartitionId, Token};
 use smallvec::SmallVec;
 
 /// A keyspace.

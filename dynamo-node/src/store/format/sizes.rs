@@ -5,8 +5,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use shared::token::Token;
-use shared::wire::telemetry::{RANGES, range_of};
+use dynamo_types::token::Token;
+use dynamo_types::wire::telemetry::{RANGES, range_of};
 
 /// Format 4 stores this many ranges in a row of 512 bytes, a trade between the number and the size of rows
 /// per batch.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
-use shared::id::BucketId;
+use dynamo_types::id::BucketId;
 
 /// How many are kept by each measure, for each bucket and shard.
 const KEPT: usize = 8;

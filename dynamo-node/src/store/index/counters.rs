@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 #[derive(Default)]
 pub(crate) struct Counters {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
 
 use dynamo_core::store::PurgeEpoch;
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 /// Partitions that were never raised are absent.
 pub(crate) struct Epochs(RwLock<BTreeMap<PartitionId, PurgeEpoch>>);

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
-use shared::id::BucketId;
-use shared::token::PartitionId;
-use shared::wire::usage::Usage;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::usage::Usage;
 
 /// Deadlines are rounded up by about this part of their TTL, which bounds the number of counters.
 const TTL_PARTS: u64 = 64;

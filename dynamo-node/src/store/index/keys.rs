@@ -11,9 +11,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use byteview::ByteView;
 use dynamo_core::record::Summary;
 use dynamo_core::record::row::Row;
-use shared::id::BucketId;
-use shared::token::Token;
-use shared::wire::{Feature, Protocol};
+use dynamo_types::id::BucketId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::{Feature, Protocol};
 
 use crate::store::engine::RowWrite;
 use crate::store::format::layout::{self, SEGMENTS, Space};

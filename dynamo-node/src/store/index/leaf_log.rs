@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use bytes::Buf;
 use byteview::ByteView;
 use dynamo_core::store::change::LEAVES;
-use shared::wire::Protocol;
-use shared::wire::telemetry::RANGES;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::telemetry::RANGES;
 
 use crate::store::engine::{Engine, RowWrite, Rows};
 use crate::store::format::encoding;

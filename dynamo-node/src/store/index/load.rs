@@ -7,8 +7,8 @@ use byteview::ByteView;
 use dynamo_core::durable::PersistentState;
 use dynamo_core::store::PurgeEpoch;
 use dynamo_core::version::Actor;
-use shared::id::Boot;
-use shared::token::PartitionId;
+use dynamo_types::id::Boot;
+use dynamo_types::token::PartitionId;
 
 use super::counters::Counters;
 use super::keys::decode_progress;

@@ -5,8 +5,8 @@
 
 use byteview::ByteView;
 use dynamo_core::store::change::{LEAVES, leaf_of, leaf_share};
-use shared::level::Durability;
-use shared::wire::telemetry::{RANGES, range_of};
+use dynamo_types::level::Durability;
+use dynamo_types::wire::telemetry::{RANGES, range_of};
 
 use super::keys;
 use super::leaf_log::LeafLog;

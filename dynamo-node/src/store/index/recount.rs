@@ -7,8 +7,8 @@ use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{LEAVES, leaf_ends, leaf_of, leaf_share};
-use shared::token::Token;
-use shared::wire::protocol::encode_plain;
+use dynamo_types::token::Token;
+use dynamo_types::wire::protocol::encode_plain;
 
 use crate::store::engine::blocks::CorruptBlock;
 use crate::store::engine::{Engine, EngineResult, Rows};

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
-use shared::id::BucketId;
-use shared::token::{PartitionId, Partitions, Token};
-use shared::wire::usage::Usage;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::{PartitionId, Partitions, Token};
+use dynamo_types::wire::usage::Usage;
 
 use super::collections::LargestCollections;
 use super::expired::Expired;

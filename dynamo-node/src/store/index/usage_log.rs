@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::store::change::leaf_ends;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::protocol::{decode_plain, with_plain};
+use dynamo_types::wire::usage::Usage;
 use serde::{Deserialize, Serialize};
-use shared::id::BucketId;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::protocol::{decode_plain, with_plain};
-use shared::wire::usage::Usage;
 
 use super::usage::{ByBucket, adjust};
 use crate::store::engine::{Engine, RowWrite};

@@ -2,7 +2,7 @@
 
 use dynamo_core::record::Record;
 use dynamo_core::store::{Found, OpKind, RowOp, StoreFailure, StoreQuery, WriteResult};
-use shared::token::Token;
+use dynamo_types::token::Token;
 
 use crate::record_memory::{LARGE_BYTES, Use};
 use crate::store::StoreState;

@@ -3,7 +3,7 @@
 //! They may miss queued writes. That is safe, because a write is acknowledged only after it is applied.
 
 use dynamo_core::store::{Found, StoreQuery, short_leaf};
-use shared::token::leaf_of;
+use dynamo_types::token::leaf_of;
 
 use crate::store::StoreState;
 

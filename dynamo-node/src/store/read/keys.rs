@@ -8,9 +8,9 @@ use byteview::ByteView;
 use dynamo_core::record::Summary;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{IndexedKeys, ScanFilter, TokenRange};
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::token::Token;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
 
 use super::scan::ScanRange;
 use crate::store::StoreState;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Garbage, Record, RecordHash};
 use dynamo_core::store::{HintBody, QuarantineEntry};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::conflict::ConflictNote;
 use foldhash::HashMap;
-use shared::id::NodeId;
-use shared::wire::conflict::ConflictNote;
 
 /// Layers shrink back to this capacity, since a scan visits every slot.
 const CAPACITY_MIN: usize = 256;

@@ -133,8 +133,8 @@ mod tests {
     use std::sync::Arc;
 
     use dynamo_core::record::RecordHash;
-    use shared::id::BucketId;
-    use shared::key::Key;
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::Key;
 
     use super::*;
 

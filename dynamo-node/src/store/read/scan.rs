@@ -9,8 +9,8 @@ use std::ops::Bound;
 use byteview::ByteView;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{Corrupt, HintBody};
-use shared::id::NodeId;
-use shared::token::Token;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Token;
 
 use super::overlay::{Last, Layer, Overlay};
 use crate::store::StoreState;

@@ -14,10 +14,10 @@ use dynamo_core::store::{
     Corrupt, HintBody, Hinted, IndexedKeys, PurgeEpoch, QuarantineEntry, ScanFilter, Span, StoreView, Stored,
     TokenRange,
 };
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
-use shared::wire::conflict::ConflictNote;
-use shared::wire::usage::Usage;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::conflict::ConflictNote;
+use dynamo_types::wire::usage::Usage;
 
 use super::overlay::{CachedObject, Last, Overlay, PendingHint};
 use super::row_cache::RowCache;

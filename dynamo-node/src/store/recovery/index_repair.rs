@@ -4,7 +4,7 @@
 use byteview::ByteView;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_ends, leaf_of};
-use shared::wire::telemetry::range_of;
+use dynamo_types::wire::telemetry::range_of;
 
 use super::object_repair::kept_row;
 use crate::store::StoreState;

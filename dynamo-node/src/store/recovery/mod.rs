@@ -20,8 +20,8 @@ use std::path::Path;
 use byteview::ByteView;
 use dynamo_core::durable::{Recovery, next_boot};
 use dynamo_transport::files::{self, Writers};
-use shared::id::Boot;
-use shared::level::Durability;
+use dynamo_types::id::Boot;
+use dynamo_types::level::Durability;
 
 use super::config::StoreConfig;
 use super::datadir::DataDir;

@@ -9,7 +9,7 @@ use byteview::ByteView;
 use dynamo_core::durable::PersistentState;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_ends, leaf_of};
-use shared::wire::telemetry::range_of;
+use dynamo_types::wire::telemetry::range_of;
 
 use crate::store::StoreState;
 use crate::store::completion::Completion;

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use dynamo_core::durable::PersistentState;
 use dynamo_core::store::TokenRange;
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::corruption_log::CorruptionLog;
 use super::{index_repair, object_repair};

@@ -10,7 +10,7 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard
 use std::time::Duration;
 
 use dynamo_core::durable::PersistentState;
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::object_repair;
 use crate::diagnostics::warnings::HAS_FINDING;

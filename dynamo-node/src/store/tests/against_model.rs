@@ -7,9 +7,9 @@ use dynamo_core::store::{
     MemoryStore, Outcome, Span, StoreFailure, StoreQuery, StoreView, answer, short_leaf,
 };
 use dynamo_core::time::Timestamp;
-use shared::id::Boot;
-use shared::token::{PartitionId, Token, leaf_of};
-use shared::wire::Protocol;
+use dynamo_types::id::Boot;
+use dynamo_types::token::{PartitionId, Token, leaf_of};
+use dynamo_types::wire::Protocol;
 
 use super::model::partitions;
 use super::script::{Script, any_arc};

@@ -7,7 +7,7 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::{Bounds, Record};
 use dynamo_core::store::{OpKind, StoreOp};
 use dynamo_core::version::{Actor, actor::Minter};
-use shared::wire::Protocol;
+use dynamo_types::wire::Protocol;
 
 use super::script::Script;
 use super::sweeping::{op, write};

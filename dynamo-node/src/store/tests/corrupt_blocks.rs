@@ -9,9 +9,9 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Found, StoreFailure, StoreOp, StoreQuery};
-use shared::level::Durability;
-use shared::token::Token;
-use shared::wire::Protocol;
+use dynamo_types::level::Durability;
+use dynamo_types::token::Token;
+use dynamo_types::wire::Protocol;
 
 use super::corrupt_levels::patch_corrupt_blocks;
 use super::leaf_log::entries;

@@ -6,7 +6,7 @@ use std::fs;
 use std::ops::RangeInclusive;
 
 use byteview::ByteView;
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::every_file::long_run_seeds;
 use super::script::Script;
@@ -42,7 +42,7 @@ impl Layers {
     fn enable_compression(&mut self) {
         self.write(1);
         await_condition("compression", || {
-            self.engine.enable_compression(shared::wire::Protocol::NEWEST, u64::MAX).unwrap();
+            self.engine.enable_compression(dynamo_types::wire::Protocol::NEWEST, u64::MAX).unwrap();
             self.engine.is_compressing()
         });
     }

@@ -18,10 +18,10 @@ use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::CausalContext;
-use shared::id::{Boot, RequestId};
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::wire::conflict::Circumstances;
+use dynamo_types::id::{Boot, RequestId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::conflict::Circumstances;
 use tempfile::TempDir;
 
 use super::script::Script;

@@ -7,8 +7,8 @@ use std::sync::mpsc::sync_channel;
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::store::{StoreFailure, StoreOp, Ticket};
-use shared::id::Boot;
-use shared::wire::Protocol;
+use dynamo_types::id::Boot;
+use dynamo_types::wire::Protocol;
 
 use super::late_reads::erratic_disk;
 use super::model::{Model, partitions};

@@ -6,8 +6,8 @@ use dynamo_core::record::Garbage;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::change::LEAVES;
 use dynamo_core::store::{MemoryStore, PurgeEpoch};
-use shared::token::PartitionId;
-use shared::wire::conflict::ConflictNote;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::conflict::ConflictNote;
 
 use super::Fixture;
 use super::model::{Rows, sizes_of};

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use dynamo_core::durable::{PersistentState, Recovery};
 use dynamo_core::metadata::{ClusterMetadata, ClusterState};
 use dynamo_core::store::StoreOp;
-use shared::id::{Boot, ClusterId, NodeId};
-use shared::wire::Protocol;
+use dynamo_types::id::{Boot, ClusterId, NodeId};
+use dynamo_types::wire::Protocol;
 
 use super::writing::persisted;
 use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open_in, unlimited};

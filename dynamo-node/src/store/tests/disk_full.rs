@@ -6,8 +6,8 @@ use std::process::Command;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::store::{OpKind, RowOp, StoreOp};
+use dynamo_types::level::Durability;
 use rustix::fs::{FallocateFlags, fallocate};
-use shared::level::Durability;
 
 use super::sweeping::{fill, table_bytes};
 use super::{Fixture, arc_of, await_condition, open, row, unlimited};

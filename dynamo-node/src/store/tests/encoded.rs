@@ -7,8 +7,8 @@ use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::{Found, OpKind, Outcome, StoreFailure, StoreOp, StoreQuery, Ticket};
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use shared::map::ConflictPolicy;
-use shared::wire;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire;
 
 use super::limits::{op, write};
 use super::{Fixture, arc_of, fresh_dir, open, row, unlimited};

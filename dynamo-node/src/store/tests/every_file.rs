@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use dynamo_core::durable::Recovery;
 use dynamo_core::store::{Change, StoreOp, StoreView};
 use dynamo_testkit::corruption::{Corruption, files};
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::Protocol;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::Protocol;
 use tempfile::TempDir;
 
 use super::script::Script;

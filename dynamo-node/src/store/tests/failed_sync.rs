@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::store::{Found, StoreOp, StoreQuery};
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::script::Script;
 use super::{arc_of, fresh_dir, journal, open, row, unlimited};

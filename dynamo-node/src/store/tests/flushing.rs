@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use byteview::ByteView;
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::failed_sync::run_on_simulated_disk;
 use super::sweeping::fill;
@@ -25,7 +25,7 @@ const ROWS: u16 = 1_024;
 fn open_throttled(dir: &Path) -> Fixture {
     // Uncompressed, so that tables are as large as their rows.
     let fixture = super::open_in(
-        shared::wire::Protocol::numbered(2),
+        dynamo_types::wire::Protocol::numbered(2),
         dir,
         StoreConfig { memtable_bytes: 4 * MIB, ..unlimited() },
     )

@@ -11,7 +11,7 @@ use byteview::ByteView;
 use dynamo_core::durable::Recovery;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{OpKind, RowOp, StoreOp};
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::crash_images::{Image, Stepper};
 use super::script::Script;

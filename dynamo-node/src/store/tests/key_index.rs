@@ -7,10 +7,10 @@ use dynamo_core::record::{Bounds, Record, Summary};
 use dynamo_core::store::{Found, OpKind, ScanFilter, StoreOp, StoreQuery, TokenRange, WithRecords};
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::Protocol;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::Protocol;
 
 use super::model::Rows;
 use super::script::Script;

@@ -10,7 +10,7 @@ use dynamo_core::record::row::Row;
 use dynamo_core::store::{
     Found, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreOp, StoreQuery, Sweep, Ticket, answer,
 };
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use super::against_model::query;
 use super::corrupt_blocks::keys;

@@ -1,7 +1,7 @@
 //! Persisted leaves and sizes, in both formats and after the log wraps around.
 
-use shared::level::Durability;
-use shared::wire::Protocol;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::Protocol;
 
 use super::script::Script;
 use super::sweeping::fill;

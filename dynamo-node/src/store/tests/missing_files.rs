@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::store::{StoreFailure, StoreOp, StoreQuery};
 use dynamo_testkit::corruption::files;
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 use super::corrupt_blocks::{keys, tables};
 use super::sweeping::fill;

@@ -46,11 +46,11 @@ use dynamo_core::store::TokenRange;
 use dynamo_core::store::{
     Found, Outcome, RowOp, StoreFailure, StoreOp, StoreQuery, StoreView, Sweep, Swept, Ticket, WriteResult,
 };
-use shared::id::{BucketId, ClusterId, NodeId};
-use shared::key::Key;
-use shared::level::Durability;
-use shared::token::{PartitionId, Token};
-use shared::wire::Protocol;
+use dynamo_types::id::{BucketId, ClusterId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::Protocol;
 use tempfile::TempDir;
 
 use super::engine::{self, Engine};

@@ -13,9 +13,9 @@ use dynamo_core::store::{
     Change, HintBody, MemoryStore, Outcome, PurgeEpoch, QuarantineEntry, StoreFailure, StoreOp, quarantine,
     raise, run, sweep,
 };
-use shared::id::NodeId;
-use shared::token::{PartitionId, Partitions, Token};
-use shared::wire::telemetry::{RANGES, range_of};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Partitions, Token};
+use dynamo_types::wire::telemetry::{RANGES, range_of};
 
 use crate::store::format::sizes::RangeSize;
 

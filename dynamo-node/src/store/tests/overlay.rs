@@ -5,8 +5,8 @@ use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
     Found, HintBody, OpKind, RowOp, StoreOp, StoreQuery, StoreView, quarantine, raise, run, sweep,
 };
-use shared::level::Durability;
-use shared::token::Token;
+use dynamo_types::level::Durability;
+use dynamo_types::token::Token;
 
 use super::script::{Script, any_arc};
 use super::{Fixture, arc_of, fresh_dir, open, unlimited};

@@ -5,7 +5,7 @@ use std::sync::mpsc::channel;
 
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{Found, HintBody, OpKind, Raise, StoreOp, StoreQuery, Sweep, Ticket};
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::corrupt_blocks::keys;
 use super::model::partitions;

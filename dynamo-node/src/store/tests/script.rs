@@ -11,13 +11,13 @@ use dynamo_core::store::{HintBody, OpKind, Purged, Quarantine, Raise, RowOp, Sto
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use shared::id::{NodeId, RequestId};
-use shared::key::Value;
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::token::{PartitionId, Token};
-use shared::wire::conflict::Circumstances;
-use shared::wire::update::{Expiry, Operation, TtlCondition, Update};
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::key::Value;
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::update::{Expiry, Operation, TtlCondition, Update};
 
 use super::model::{Model, partitions};
 use super::{arc_of, row};
@@ -173,7 +173,7 @@ impl Script {
             now_ms,
             default_ttl_ms: None,
             value_bytes_max: 1_000,
-            collection_limits: shared::wire::types::CollectionLimits::DEFAULT,
+            collection_limits: dynamo_types::wire::types::CollectionLimits::DEFAULT,
             allows_collections: true,
         };
         let mut batch = Box::new(UpdateBatch::new(RequestId(self.draw().into()), environment));

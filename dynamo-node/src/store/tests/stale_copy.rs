@@ -16,11 +16,11 @@ use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::CausalContext;
-use shared::id::{NodeId, RequestId};
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::token::PartitionId;
-use shared::wire::conflict::Circumstances;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::conflict::Circumstances;
 
 use super::{Fixture, arc_of, copy_dir, corrupt_object, ends, fresh_dir, journal, open, row, unlimited};
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use dynamo_core::store::{OpKind, RowOp, StoreOp, Ticket};
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::failed_sync::run_on_simulated_disk;
 use super::script::Script;

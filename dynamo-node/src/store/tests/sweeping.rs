@@ -16,11 +16,11 @@ use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::CausalContext;
-use shared::id::{NodeId, RequestId};
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::conflict::Circumstances;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::conflict::Circumstances;
 
 use super::script::Script;
 use super::{Fixture, arc_of, await_condition, corrupt_object, fresh_dir, open, row, unlimited};
@@ -416,7 +416,7 @@ fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
 #[test]
 fn space_of_delivered_hints_is_reclaimed() {
     let dir = fresh_dir();
-    let fixture = super::open_in(shared::wire::Protocol::FIRST, dir.path(), unlimited()).unwrap();
+    let fixture = super::open_in(dynamo_types::wire::Protocol::FIRST, dir.path(), unlimited()).unwrap();
     let engine = &fixture.store.state.engine;
     for value in [Some(ByteView::from([7; 16 * 1024])), None] {
         let rows = (0..=u8::MAX).map(|key| ((super::Space::Hints, [key; 32].into()), value.clone()));
@@ -432,7 +432,7 @@ fn a_sweep_loads_a_limited_size_at_once_and_misses_no_row() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     fill(&mut fixture, &rows(1_500, true));
-    let [first, last] = [0, u128::MAX].map(shared::token::Token);
+    let [first, last] = [0, u128::MAX].map(dynamo_types::token::Token);
     let page = ShardView::new(&fixture.store.state).stored(first, last, None, 2_000).unwrap();
     assert!(page.len() < 1_100);
     sweep_all(&mut fixture, 2_000);

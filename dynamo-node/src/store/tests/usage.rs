@@ -3,7 +3,7 @@
 use std::fs;
 
 use dynamo_core::store::OpKind;
-use shared::wire::usage::{PartitionUsage, Usage};
+use dynamo_types::wire::usage::{PartitionUsage, Usage};
 
 use super::model::partitions;
 use super::script::Script;

@@ -9,10 +9,10 @@ use dynamo_core::metadata::{ClusterMetadata, ClusterState, InitialState};
 use dynamo_core::ring::Ring;
 use dynamo_core::store::{OpKind, RowOp, StoreFailure, StoreOp, StoreQuery, Ticket};
 use dynamo_core::version::context::Secret;
-use shared::id::Boot;
-use shared::level::Durability;
-use shared::quorum::Quorum;
-use shared::token::{PartitionId, Partitions};
+use dynamo_types::id::Boot;
+use dynamo_types::level::Durability;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::{PartitionId, Partitions};
 
 use super::script::Script;
 use super::{CLUSTER, Fixture, WAIT_MAX, arc_of, await_condition, fresh_dir, open, row, unlimited};

@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 
 use dynamo_core::metadata::ClusterState;
 use dynamo_core::record::row::Row;
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::wire::node::LargeCollection;
-use shared::wire::protocol::{decode_plain, encode_plain};
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::node::LargeCollection;
+use dynamo_types::wire::protocol::{decode_plain, encode_plain};
 
 use crate::store::StoreState;
 use crate::store::format::encoding;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use dynamo_core::record::row::Row;
 use dynamo_core::store::StoreView;
-use shared::id::BucketId;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::usage::PartitionUsage;
+use dynamo_types::id::BucketId;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::usage::PartitionUsage;
 
 use crate::store::StoreState;
 use crate::store::index::expired::{Expired, due_ms};

@@ -11,10 +11,10 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
 use dynamo_core::store::Corrupt;
-use shared::id::BucketId;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::telemetry::range_of;
-use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
+use dynamo_types::id::BucketId;
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::telemetry::range_of;
+use dynamo_types::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
 use tokio::sync::oneshot;
 
 use super::StoreState;

@@ -3,8 +3,8 @@
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{Corrupt, TokenRange};
-use shared::token::{PartitionId, Partitions};
-use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKeysQuery, Usage};
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKeysQuery, Usage};
 
 use crate::store::StoreState;
 use crate::store::format::encoding;

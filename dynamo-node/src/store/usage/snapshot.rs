@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::store::change::leaf_of;
-use shared::token::{PartitionId, Partitions};
-use shared::wire::protocol::{decode_plain, encode_plain};
+use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::protocol::{decode_plain, encode_plain};
 
 use crate::store::StoreState;
 use crate::store::format::encoding;

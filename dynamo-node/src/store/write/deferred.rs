@@ -18,8 +18,8 @@
 use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{HintBody, OpKind, RowOp, StoreQuery, TokenRange};
+use dynamo_types::token::{PartitionId, Token};
 use foldhash::HashSet;
-use shared::token::{PartitionId, Token};
 
 use super::readers::{Read, Readers};
 use super::task::Task;

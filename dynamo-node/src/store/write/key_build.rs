@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use byteview::ByteView;
 use dynamo_core::record::Summary;
 use dynamo_core::store::TokenRange;
-use shared::token::Token;
+use dynamo_types::token::Token;
 
 use super::queue::TaskQueue;
 use super::task::Task;

@@ -14,7 +14,7 @@ use dynamo_core::store::{
     Change, Found, HintBody, OpKind, Outcome, RowOp, StoreFailure, StoreView, Ticket, WriteResult, answer,
     needs_free_space, quarantine, raise, run, sweep,
 };
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::deferred::Deferred;
 use super::staged::{Job, Staged};

@@ -9,9 +9,9 @@ use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Change, Ticket};
-use shared::level::Durability;
-use shared::wire::protocol::encode_plain;
-use shared::wire::usage::Usage;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::protocol::encode_plain;
+use dynamo_types::wire::usage::Usage;
 
 use crate::store::StoreState;
 use crate::store::engine::RowWrite;

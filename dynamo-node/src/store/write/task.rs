@@ -5,7 +5,7 @@ use std::sync::mpsc::Sender;
 use dynamo_core::durable::PersistentState;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{Quarantine, Raise, RowOp, StoreQuery, Sweep, Ticket};
-use shared::token::PartitionId;
+use dynamo_types::token::PartitionId;
 
 pub(crate) enum Task {
     Run(Ticket, RowOp),

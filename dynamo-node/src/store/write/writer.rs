@@ -15,9 +15,9 @@ use std::time::{Duration, Instant};
 
 use byteview::ByteView;
 use dynamo_core::store::Ticket;
-use shared::id::Boot;
-use shared::level::Durability;
-use shared::wire::{Feature, Protocol};
+use dynamo_types::id::Boot;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::{Feature, Protocol};
 
 use super::queue::{TaskQueue, WriterTurn};
 use super::staged::{Job, Staged};

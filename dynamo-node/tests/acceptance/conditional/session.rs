@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use dynamo_client::{Client, ClientError, ConditionalOptions, DeleteOptions, GetOptions, PutOptions};
-use shared::error;
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::wire::update::{self, Expiry, Output, Precondition, Version};
+use dynamo_types::error;
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::update::{self, Expiry, Output, Precondition, Version};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::LINEARIZABLE;

@@ -7,8 +7,8 @@ use dynamo_client::types::{COLLECTION_ENTRIES_MAX, Collection, Contents, DataTyp
 use dynamo_client::{
     Client, ConvergentOptions, DeleteOptions, GetOptions, Name, PutOptions, TypedError, UpdateOptions,
 };
-use shared::error::Failure;
-use shared::wire::scan::RecordScan;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::scan::RecordScan;
 
 use super::{items, key, shop};
 

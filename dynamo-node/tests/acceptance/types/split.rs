@@ -3,9 +3,9 @@
 use dynamo_client::types::{Collection, Contents};
 use dynamo_client::{Client, ConvergentOptions, Key, Name, Outcome};
 use dynamo_testkit::relay::Relay;
-use shared::id::NodeId;
-use shared::token::Token;
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::status::Liveness;
 
 use super::{await_converged, items, key, shop};
 use crate::fixture::Fixture;

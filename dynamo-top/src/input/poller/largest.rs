@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use dynamo_client::Observer;
+use dynamo_types::id::BucketId;
+use dynamo_types::wire::usage::KeySize;
 use serde::{Deserialize, Serialize};
-use shared::id::BucketId;
-use shared::wire::usage::KeySize;
 
 /// How many keys a scan returns.
 const KEYS: u16 = 50;

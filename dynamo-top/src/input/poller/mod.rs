@@ -11,8 +11,8 @@ use std::time::Duration;
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::observe::{self, Answer, Collector, Focus};
 use dynamo_client::{ClientError, Key, Name, Observer, Profile, Settings};
-use shared::wire::Plane;
-use shared::wire::control::Report;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::control::Report;
 use tokio::task::JoinSet;
 
 pub use largest::{Scan, Scope};

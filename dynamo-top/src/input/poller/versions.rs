@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use dynamo_client::{Client, ClientError, GetOptions, Key, Name, NodeId, Profile, Sibling, Value};
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 /// How much of each value is kept.
 const PREVIEW_BYTES: usize = 2_048;

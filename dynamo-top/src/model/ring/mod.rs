@@ -7,12 +7,12 @@ use std::net::SocketAddr;
 
 use dynamo_client::findings::Criteria;
 use dynamo_client::health::Quorums;
+use dynamo_types::id::NodeId;
+use dynamo_types::map::{Bucket, ClusterMap};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::{Phase, Status};
+use dynamo_types::wire::telemetry::{self, RANGES, range_of};
 use serde::Serialize;
-use shared::id::NodeId;
-use shared::map::{Bucket, ClusterMap};
-use shared::token::PartitionId;
-use shared::wire::cluster::{Phase, Status};
-use shared::wire::telemetry::{self, RANGES, range_of};
 
 use crate::model::scene::{Scene, per_second};
 use crate::text;
@@ -455,8 +455,8 @@ fn command(bucket: Option<&Bucket>, key: &telemetry::HotKey) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::BucketId;
-    use shared::token::Token;
+    use dynamo_types::id::BucketId;
+    use dynamo_types::token::Token;
 
     use super::*;
 

@@ -11,8 +11,8 @@ pub mod snapshots;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::wire::telemetry::{Resolution, Sample};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::{Resolution, Sample};
 
 pub use series::Series;
 pub use slot::{Acks, NodeCell, OpStats, Slot};
@@ -224,7 +224,7 @@ fn to_usize(count: u64) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::telemetry::{Histogram, Packed};
+    use dynamo_types::wire::telemetry::{Histogram, Packed};
 
     use super::*;
 
@@ -329,7 +329,7 @@ mod tests {
     }
 
     fn busy(node: u64) -> Sample {
-        use shared::wire::telemetry::{AnswerSample, PeerSample, RangeSample};
+        use dynamo_types::wire::telemetry::{AnswerSample, PeerSample, RangeSample};
         let histogram = Histogram::new(
             (1..60).map(|position| (position * position * 37, 5 + u64::from(position))).collect(),
         )

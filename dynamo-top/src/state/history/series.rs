@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
-use shared::id::NodeId;
-use shared::wire::telemetry::Sample;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::Sample;
 
 use super::{Column, Slot};
 use crate::state::replica_stats::ReplicaStats;

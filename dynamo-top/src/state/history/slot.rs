@@ -1,7 +1,7 @@
 //! Cluster-wide chart data for one 1 s or 10 s interval.
 
-use shared::id::NodeId;
-use shared::wire::telemetry::{OperationSample, Sample};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::{OperationSample, Sample};
 
 use crate::state::replica_stats::{ReplicaStats, Tally};
 use crate::stats::counts::Counts;

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::wire::telemetry::{Histogram, Packed, Resolution, Sample};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::{Histogram, Packed, Resolution, Sample};
 
 use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
 

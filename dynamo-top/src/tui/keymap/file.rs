@@ -17,8 +17,8 @@ use std::path::{Path, PathBuf};
 
 use dynamo_client::near::near;
 use dynamo_transport::files;
+use dynamo_types::id::Name;
 use etcetera::BaseStrategy;
-use shared::id::Name;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 

@@ -1,10 +1,10 @@
 //! Draws the overview's chart of the p50 and p99 of reads or writes, under their verdict.
 
 use dynamo_client::verdict::Standing;
+use dynamo_types::wire::service::TARGET_US;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget;
-use shared::wire::service::TARGET_US;
 
 use super::{compared, verdict};
 use crate::model::axis::WINDOW_COLUMNS;

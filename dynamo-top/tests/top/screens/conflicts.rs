@@ -3,11 +3,11 @@
 use dynamo_top::app::{App, Event};
 use dynamo_top::input::poller::{Lookup, Response, Version, Versions};
 use dynamo_top::input::recording;
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
-use shared::wire::control::Report;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
+use dynamo_types::wire::control::Report;
 
 use super::reports::{AWKWARD_KEY, press, replay};
 use super::{assert_shows, model, play_with};

@@ -3,13 +3,13 @@
 use dynamo_top::app::{App, Event};
 use dynamo_top::input::poller::Response;
 use dynamo_top::tui::theme::Depth;
-use shared::id::NodeId;
-use shared::map::Member;
-use shared::quorum::Quorum;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::Report;
-use shared::wire::replication::ReplicationReport;
-use shared::wire::telemetry::{Packed, PeerSample};
+use dynamo_types::id::NodeId;
+use dynamo_types::map::Member;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::telemetry::{Packed, PeerSample};
 
 use super::{assert_shows, model};
 use crate::fixture::{self, START_MS, address, answers, around, frame_of, screen_of};

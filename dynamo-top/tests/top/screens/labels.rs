@@ -3,11 +3,11 @@
 use dynamo_top::input::poller::Response;
 use dynamo_top::tui::pane::{NODE_COLUMNS, Pane};
 use dynamo_top::tui::widget::table::Sort;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::telemetry::Histogram;
 use ratatui::style::Modifier;
-use shared::id::NodeId;
-use shared::wire::control::Report;
-use shared::wire::node::NodeReport;
-use shared::wire::telemetry::Histogram;
 
 use super::reports::{busy, press, replay, with};
 use super::{assert_shows, names, play_with};

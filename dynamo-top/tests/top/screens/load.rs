@@ -2,10 +2,10 @@
 
 use dynamo_top::app::Event;
 use dynamo_top::input::poller::Response;
-use shared::quorum::Quorum;
-use shared::wire::control::Report;
-use shared::wire::replication::ReplicationReport;
-use shared::wire::telemetry::AnswerSample;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::telemetry::AnswerSample;
 
 use super::reports::{busy, press};
 use super::{assert_shows, play_with};

@@ -23,10 +23,10 @@ use dynamo_top::tui::keymap::Action;
 use dynamo_top::tui::pane::Pane;
 use dynamo_top::tui::theme::Depth;
 use dynamo_top::view;
-use shared::id::{Boot, NodeId};
-use shared::wire::control::Report;
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::{Histogram, OtherSample, Packed, Sample};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::{Histogram, OtherSample, Packed, Sample};
 
 use crate::fixture::{self, DEATH_S, SECOND_DEATH_S, START_MS, address, empty, one_died, screen_of, until};
 
@@ -445,7 +445,7 @@ fn slow_writes_miss_the_objective() {
 
 #[test]
 fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
-    use shared::wire::background::{BackgroundStatus, Job, JobKind, Limit};
+    use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 
     let mut job = Job::new(JobKind::Rebuild, 12);
     job.records_per_second = Some(900);
@@ -459,7 +459,7 @@ fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
     fixture::play(&mut app, 0);
     let line = dynamo_top::input::recording::write(&response);
     app.update(Event::Response(
-        dynamo_top::input::recording::read(shared::wire::Protocol::NEWEST, &line).unwrap(),
+        dynamo_top::input::recording::read(dynamo_types::wire::Protocol::NEWEST, &line).unwrap(),
     ));
     let rebuild =
         ["rebuild on node-1: 12 partitions left, 900 records/s, ETA 1m1s", "maximum background share of 40%"];

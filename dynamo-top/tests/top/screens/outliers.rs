@@ -1,9 +1,9 @@
 //! A node that its peers route around.
 
 use dynamo_top::input::poller::Response;
-use shared::id::NodeId;
-use shared::wire::control::Report;
-use shared::wire::node::{NodeReport, Outlier, PeerLink};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::{NodeReport, Outlier, PeerLink};
 
 use super::reports::{replay, with};
 use crate::fixture::{self, START_MS, address, screen_of};

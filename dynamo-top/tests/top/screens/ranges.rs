@@ -1,9 +1,9 @@
 //! From the ring to a range's partitions, owners and keys.
 
 use dynamo_top::input::poller::Response;
-use shared::id::NodeId;
-use shared::token::Partitions;
-use shared::wire::control::Report;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Partitions;
+use dynamo_types::wire::control::Report;
 
 use super::reports::{press, replay};
 use super::{assert_shows, play_with};

@@ -7,19 +7,19 @@ use dynamo_top::input::poller::{Lookup, Response, Scan, Scope};
 use dynamo_top::input::recording;
 use dynamo_top::tui::keymap::Keymap;
 use dynamo_top::tui::pane::Pane;
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::wire::Protocol;
-use shared::wire::clients::{
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::clients::{
     ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port, PortStats,
 };
-use shared::wire::conditional::ConditionalReport;
-use shared::wire::control::Report;
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::options::BucketOptions;
-use shared::wire::slowlog::{SlowLogPage, SlowRequest};
-use shared::wire::telemetry::Histogram;
-use shared::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
+use dynamo_types::wire::conditional::ConditionalReport;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::options::BucketOptions;
+use dynamo_types::wire::slowlog::{SlowLogPage, SlowRequest};
+use dynamo_types::wire::telemetry::Histogram;
+use dynamo_types::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
 
 use super::model;
 use crate::fixture::{self, START_MS, address, screen_of};
@@ -48,7 +48,7 @@ pub(crate) fn press(app: &mut App, keys: &str) -> String {
     screen_of(app, 80, 24)
 }
 
-fn client(credential: fn(shared::id::Name) -> Credential, name: &str, per_s: u64) -> ClientStats {
+fn client(credential: fn(dynamo_types::id::Name) -> Credential, name: &str, per_s: u64) -> ClientStats {
     with(|client: &mut ClientStats| {
         client.id = ClientId::new(credential(name.parse().unwrap()), Some([10, 0, 0, 7].into()), Port::Http);
         client.connections = 4;
@@ -267,9 +267,9 @@ fn conditional_writes_appear_only_while_there_are_any() {
 #[test]
 fn a_recording_of_release_0_3_joins_the_status_with_its_measurements() {
     use base64::prelude::{BASE64_STANDARD, Engine};
-    use shared::wire::control::Tuning;
-    use shared::wire::look::Seen;
-    use shared::wire::protocol::encode_for;
+    use dynamo_types::wire::control::Tuning;
+    use dynamo_types::wire::look::Seen;
+    use dynamo_types::wire::protocol::encode_for;
 
     let mut app = fixture::until(20);
     let protocol = Protocol::numbered(3);

@@ -5,11 +5,11 @@ use dynamo_top::input::poller::Response;
 use dynamo_top::model::ring::Mark;
 use dynamo_top::tui::keymap::Action;
 use dynamo_top::tui::pane::Pane;
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
-use shared::wire::cluster::{PartitionView, Phase, RingView, Status};
-use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
-use shared::wire::control::Report;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::key::Key;
+use dynamo_types::wire::cluster::{PartitionView, Phase, RingView, Status};
+use dynamo_types::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
+use dynamo_types::wire::control::Report;
 
 use super::{act, model, names};
 use crate::fixture::{self, DEATH_S, START_MS, address, one_died, screen_of, until};

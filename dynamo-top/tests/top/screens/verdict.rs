@@ -3,8 +3,8 @@
 use dynamo_top::app::{App, Event};
 use dynamo_top::input::poller::Response;
 use dynamo_top::tui::theme::{Depth, Role};
-use shared::wire::control::Report;
-use shared::wire::service::{Outcomes, ServiceReport};
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::service::{Outcomes, ServiceReport};
 
 use super::{assert_shows, play_with};
 use crate::fixture::{DEATH_S, address, empty, frame_of, play, screen_of, until};

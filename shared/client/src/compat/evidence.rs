@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use shared::id::NodeId;
-use shared::wire::control::{Query, Report};
-use shared::wire::look::Seen;
-use shared::wire::replication::ReplicationReport;
-use shared::wire::vitals::CertificateSummary;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::look::Seen;
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::findings::{Facts, Finding, Thresholds, frozen};
 use crate::findings::checkup::Checkup;

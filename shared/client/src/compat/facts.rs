@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::{BucketId, Name, NodeId};
-use shared::map::Bucket;
-use shared::quorum::Quorum;
-use shared::token::PartitionId;
-use shared::wire::Protocol;
-use shared::wire::cluster::{PartitionView, Program, Revoked, Status};
-use shared::wire::look::{DrainStatus, Liveness, PeerStatus, StoreStatus};
-use shared::wire::node::NodeReport;
-use shared::wire::operation::{Operation, Transfer};
-use shared::wire::plan::Change;
-use shared::wire::repair::{Reaping, RepairStatus};
-use shared::wire::vitals::Vitals;
+use dynamo_types::id::{BucketId, Name, NodeId};
+use dynamo_types::map::Bucket;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::cluster::{PartitionView, Program, Revoked, Status};
+use dynamo_types::wire::look::{DrainStatus, Liveness, PeerStatus, StoreStatus};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::operation::{Operation, Transfer};
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::repair::{Reaping, RepairStatus};
+use dynamo_types::wire::vitals::Vitals;
 
 use super::findings::Thresholds;
 use crate::findings::facts::{AuthorityFacts, Background, CertificateFacts, Recent};

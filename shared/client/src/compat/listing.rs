@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use shared::error::Failure;
-use shared::key::Key;
-use shared::token::{PartitionId, Token};
-use shared::wire::client::{KEYS_PAGE_MAX, Keys};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Scan, ScanPage};
+use dynamo_types::error::Failure;
+use dynamo_types::key::Key;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::client::{KEYS_PAGE_MAX, Keys};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

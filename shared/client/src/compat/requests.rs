@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use dynamo_types::wire::admin::{Admin, Done};
+use dynamo_types::wire::control::Query;
+use dynamo_types::wire::look::{Look, NodeStatus, Seen};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::protocol::encode_for;
 use futures_util::future::join_all;
-use shared::wire::admin::{Admin, Done};
-use shared::wire::control::Query;
-use shared::wire::look::{Look, NodeStatus, Seen};
-use shared::wire::node::NodeReport;
-use shared::wire::protocol::encode_for;
 
 use crate::admin::Administrator;
 use crate::error::ClientError;

@@ -1,14 +1,14 @@
 //! The superseded interfaces give the same results as the current ones, also against old nodes.
 
 use dynamo_transport::Subject;
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::wire::admin::{Admin, Done};
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::look::{DrainStatus, Look, Seen};
-use shared::wire::node::{BackupRecord, NodeReport, PurgeBlocker};
-use shared::wire::repair::HeldUp;
-use shared::wire::{Feature, Protocol};
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::{Admin, Done};
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::look::{DrainStatus, Look, Seen};
+use dynamo_types::wire::node::{BackupRecord, NodeReport, PurgeBlocker};
+use dynamo_types::wire::repair::HeldUp;
+use dynamo_types::wire::{Feature, Protocol};
 
 use crate::findings::sample::{NOON_MS, healthy, kill_node, report_mut};
 use crate::findings::{Check, Code, Criteria, Evidence, Facts, Severity, Thresholds, findings};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 use serde::{Deserialize, Serialize};
-use shared::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 
 use super::format::{count, ms, size, time};
 
@@ -106,7 +106,7 @@ pub fn describe(limit: &Limit) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
 

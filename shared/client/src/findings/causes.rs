@@ -90,7 +90,7 @@ pub(crate) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::operation::Operation;
+    use dynamo_types::wire::operation::Operation;
 
     use super::super::sample::{NOON_MS, healthy, kill_node, name, operation, report_mut};
     use super::super::{CertificateFacts, ClusterSnapshot};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::checkup::{RepeatedWarning, StartCheck};
-use shared::wire::clients::Port;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::checkup::{RepeatedWarning, StartCheck};
+use dynamo_types::wire::clients::Port;
 
 use super::background::Activity;
 pub use super::rules::changes::{add_changes, wants_changes};

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use dynamo_transport::files;
+use dynamo_types::id::Name;
 use serde::Deserialize;
-use shared::id::Name;
 
 use super::{Step, Viewpoint};
 use crate::shell::{printable, quoted};

@@ -1,7 +1,7 @@
 //! One finding, and the methods that checks build it with.
 
-use shared::id::Name;
-use shared::wire::vitals::Machine;
+use dynamo_types::id::Name;
+use dynamo_types::wire::vitals::Machine;
 
 use super::{Check, ClusterSnapshot, Member, Risk, Step};
 use crate::shell::printable;

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use shared::id::Name;
-use shared::wire::cluster::Revoked;
-use shared::wire::telemetry::Sample;
-use shared::wire::vitals::{DiskReading, Machine};
+use dynamo_types::id::Name;
+use dynamo_types::wire::cluster::Revoked;
+use dynamo_types::wire::telemetry::Sample;
+use dynamo_types::wire::vitals::{DiskReading, Machine};
 
 #[expect(deprecated, reason = "the released path of `Told`")]
 pub use crate::compat::facts::{Facts, NodeFacts, SelfReport, Told};

@@ -1,6 +1,6 @@
 //! The commands that fix a finding, and whether a tool may run them.
 
-use shared::wire::vitals::Machine;
+use dynamo_types::wire::vitals::Machine;
 
 use super::viewpoint::Viewpoint;
 use crate::shell::{printable, quoted};

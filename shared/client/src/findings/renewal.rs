@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use shared::wire::Feature;
+use dynamo_types::wire::Feature;
 
 use super::deployment::Deployment;
 use super::format::date;

@@ -1,14 +1,14 @@
 //! A healthy cluster for tests: four members, three replicas, eight partitions.
 
-use shared::id::{BucketId, Name, NodeId, OperationId, PlanId};
-use shared::map::Bucket;
-use shared::quorum::Quorum;
-use shared::wire::Protocol;
-use shared::wire::cluster::{PartitionView, Phase, Program, Status};
-use shared::wire::node::PeerLink;
-use shared::wire::operation::{Operation, OperationState};
-use shared::wire::plan::Author;
-use shared::wire::status::{Liveness, StoreStatus};
+use dynamo_types::id::{BucketId, Name, NodeId, OperationId, PlanId};
+use dynamo_types::map::Bucket;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::cluster::{PartitionView, Phase, Program, Status};
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::operation::{Operation, OperationState};
+use dynamo_types::wire::plan::Author;
+use dynamo_types::wire::status::{Liveness, StoreStatus};
 
 use super::facts::Background;
 use super::{ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity, Viewpoint};

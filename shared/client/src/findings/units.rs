@@ -1,6 +1,6 @@
 //! Parses and formats threshold values. Formatted values parse back exactly.
 
-use shared::quantity::{self, NotADuration, NotASize};
+use dynamo_types::quantity::{self, NotADuration, NotASize};
 
 /// The unit of a threshold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

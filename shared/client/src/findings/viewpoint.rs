@@ -5,8 +5,8 @@ use std::fs;
 use std::path::PathBuf;
 
 use dynamo_transport::Identity;
-use shared::id::NodeId;
-use shared::wire::vitals::CertificateSummary;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::facts::{AuthorityFacts, CertificateFacts};
 use crate::acquaintances::LastSeen;

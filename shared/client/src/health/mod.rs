@@ -6,11 +6,11 @@
 #[doc(hidden)]
 pub mod sites;
 
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::token::PartitionId;
-use shared::wire::cluster::PartitionView;
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::PartitionView;
+use dynamo_types::wire::status::Liveness;
 
 /// A node's availability for reads and writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -210,7 +210,7 @@ fn writes(list: &[NodeId], takes: impl Fn(&NodeId) -> bool, fallbacks: usize, de
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::cluster::Phase;
+    use dynamo_types::wire::cluster::Phase;
 
     use super::*;
 

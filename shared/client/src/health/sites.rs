@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::{Name, NodeId};
-use shared::map::ClusterMap;
-use shared::token::PartitionId;
-use shared::wire::cluster::PartitionView;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::PartitionView;
 
 use super::{Demand, PartitionHealth, Presence, Quorums, Service};
 

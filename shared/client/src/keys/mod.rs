@@ -7,12 +7,12 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use shared::error::Failure;
-use shared::id::Name;
-use shared::key::Key;
-use shared::token::{PartitionId, Token};
-use shared::wire::client::{KEYS_PAGE_MAX, KeysPage};
-use shared::wire::scan::{Scan, ScanPage};
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::client::{KEYS_PAGE_MAX, KeysPage};
+use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 

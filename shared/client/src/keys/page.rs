@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use shared::error::{ErrorCode, Failure};
-use shared::token::{PartitionId, Token};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Scan, ScanPage};
+use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Client, unexpected_response};

@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::{Get, Got};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::{Digest, DigestPage, RecordPage, RecordScan, Scan, ScannedRecord};
 use futures_util::future::{join_all, try_join_all};
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::client::{Get, Got};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Digest, DigestPage, RecordPage, RecordScan, Scan, ScannedRecord};
 use tokio::time::Instant;
 
 use super::page::hit_old_node;

@@ -1,7 +1,7 @@
 //! Converts a node's timestamps to the observer's clock.
 
-use shared::wire::node::NodeReport;
-use shared::wire::telemetry::Sample;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::telemetry::Sample;
 
 /// Smaller offsets are not corrected, so that all tools display the same times.
 const TOLERANCE_MS: u64 = 2_500;
@@ -50,7 +50,7 @@ pub(super) fn corrected(at_ms: u64, report: &NodeReport) -> NodeReport {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::node::BackupRecord;
+    use dynamo_types::wire::node::BackupRecord;
 
     use super::*;
 

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
 
-use shared::id::NodeId;
-use shared::map::ClusterMap;
-use shared::wire::cluster::{ClusterView, RingView, Status};
-use shared::wire::control::{Query, Report};
-use shared::wire::service::WINDOW_SECONDS;
-use shared::wire::usage::UsageReport;
-use shared::wire::vitals::CertificateSummary;
+use dynamo_types::id::NodeId;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::cluster::{ClusterView, RingView, Status};
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::service::WINDOW_SECONDS;
+use dynamo_types::wire::usage::UsageReport;
+use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::compat::background_settings;
 use super::source::{Dated, Source};

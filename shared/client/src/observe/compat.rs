@@ -1,9 +1,9 @@
 //! Reports that come in two parts: from recordings of release 0.3, and through the released `Evidence`.
 
-use shared::wire::background::BackgroundSettings;
-use shared::wire::control::Report;
-use shared::wire::look::NodeStatus;
-use shared::wire::node::NodeReport;
+use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::look::NodeStatus;
+use dynamo_types::wire::node::NodeReport;
 
 /// The settings for background work in a report of any release.
 pub(super) fn background_settings(report: &Report) -> Option<BackgroundSettings> {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use shared::error::Failure;
-use shared::wire::control::{Query, Report};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::control::{Query, Report};
 use tokio::task::JoinSet;
 
 use super::Collector;

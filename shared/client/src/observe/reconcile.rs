@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::node::PeerLink;
-use shared::wire::status::Liveness;
-use shared::wire::vitals::EpisodeKind;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::vitals::EpisodeKind;
 
 use super::source::{Silence, Source};
 use crate::findings::Observed;

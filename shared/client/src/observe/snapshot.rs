@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::{Identity, files};
-use shared::id::Name;
-use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, Status};
-use shared::wire::node::ValidityPeriod;
-use shared::wire::plan::Change;
-use shared::wire::replication::ReplicationReport;
+use dynamo_types::id::Name;
+use dynamo_types::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, Status};
+use dynamo_types::wire::node::ValidityPeriod;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::ReplicationReport;
 
 use super::reconcile::{self, Reports};
 use super::{Collector, Source, compat};

@@ -2,18 +2,18 @@
 
 use std::collections::VecDeque;
 
-use shared::id::NodeId;
-use shared::wire::background::BackgroundStatus;
-use shared::wire::clients::ClientsReport;
-use shared::wire::conditional::ConditionalReport;
-use shared::wire::control::Report;
-use shared::wire::node::{NodeReport, PeerLink};
-use shared::wire::repair::RepairStatus;
-use shared::wire::replication::ReplicationReport;
-use shared::wire::service::ServiceReport;
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, StateSample};
-use shared::wire::vitals::{CertificateSummary, DiskReading, Machine};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::background::BackgroundStatus;
+use dynamo_types::wire::clients::ClientsReport;
+use dynamo_types::wire::conditional::ConditionalReport;
+use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::repair::RepairStatus;
+use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::service::ServiceReport;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::{Histogram, Page, Resolution, Sample, StateSample};
+use dynamo_types::wire::vitals::{CertificateSummary, DiskReading, Machine};
 
 use super::clock;
 use crate::findings::facts::{DiskTrend, Recent};

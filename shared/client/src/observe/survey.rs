@@ -3,14 +3,14 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use dynamo_types::error::Failure;
+use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::telemetry::{Resolution, Start};
+use dynamo_types::wire::vitals::CertificateSummary;
 use futures_util::future::join_all;
-use shared::error::Failure;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::{Query, Report};
-use shared::wire::node::NodeReport;
-use shared::wire::status::Liveness;
-use shared::wire::telemetry::{Resolution, Start};
-use shared::wire::vitals::CertificateSummary;
 
 use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS, SERVICE};
 use super::schedule::telemetry;

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use dynamo_types::id::Name;
 use serde::Deserialize;
-use shared::id::Name;
 
 use super::{Pair, Profile};
 

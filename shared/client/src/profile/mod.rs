@@ -27,11 +27,11 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::{Credentials, CredentialsError, Role, files};
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::wire::Plane;
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
-use shared::error::Failure;
-use shared::id::Name;
-use shared::wire::Plane;
 
 use self::entry::Entry;
 use crate::findings::Adjustments;
@@ -81,7 +81,7 @@ pub enum ProfileError {
     },
     /// The profile name in the environment is invalid.
     #[error("{PROFILE_VARIABLE}: {0}")]
-    BadName(#[from] shared::id::NotAName),
+    BadName(#[from] dynamo_types::id::NotAName),
     /// No profile is selected.
     #[error("{}", no_current_message(.path, *.is_there))]
     NoneCurrent {

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use dynamo_transport::authority::AuthorityInfo;
 use dynamo_transport::{Identity, files};
-use shared::id::{Name, NodeId};
-use shared::wire::vitals::CertificateSummary;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::{Pair, Profile};
 use crate::findings::viewpoint::{host_name, summary};

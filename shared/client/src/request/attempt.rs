@@ -6,10 +6,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use dynamo_transport::{Connection, LinkError, Pool};
-use shared::error::Failure;
-use shared::wire::Plane;
-use shared::wire::protocol::{TooOld, decode_from, encode_for};
-use shared::wire::rpc::{Request, Response};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::protocol::{TooOld, decode_from, encode_for};
+use dynamo_types::wire::rpc::{Request, Response};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

@@ -10,11 +10,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use dynamo_transport::Endpoint;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::rpc::FAR_RTT_US;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use shared::id::{Name, NodeId};
-use shared::map::ClusterMap;
-use shared::wire::rpc::FAR_RTT_US;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -89,7 +89,7 @@ impl Distances {
         self.seed_ms.store(ms, Relaxed);
     }
 
-    /// Records a response's [`farthest_rtt_ms`](shared::wire::rpc::Response::farthest_rtt_ms).
+    /// Records a response's [`farthest_rtt_ms`](dynamo_types::wire::rpc::Response::farthest_rtt_ms).
     pub(crate) fn reported(&self, farthest_ms: u32) {
         if farthest_ms == 0 && self.farthest().is_zero() {
             return;

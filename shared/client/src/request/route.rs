@@ -2,9 +2,9 @@
 
 use std::net::SocketAddr;
 
-use shared::id::NodeId;
-use shared::map::{ClusterMap, Member};
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::map::{ClusterMap, Member};
+use dynamo_types::token::PartitionId;
 
 /// A possible coordinator.
 #[derive(Debug, Clone, PartialEq, Eq)]

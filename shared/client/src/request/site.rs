@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dynamo_types::id::Name;
+use dynamo_types::map::ClusterMap;
+use dynamo_types::wire::Plane;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
-use shared::id::Name;
-use shared::map::ClusterMap;
-use shared::wire::Plane;
 
 use super::call::{Dispatcher, deadline_after};
 

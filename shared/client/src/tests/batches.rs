@@ -1,8 +1,8 @@
 //! Batches of writes.
 
-use shared::id::RequestId;
-use shared::key::Key;
-use shared::wire::rpc::{BatchItem, BatchOutcome, Rank, Stamping};
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::rpc::{BatchItem, BatchOutcome, Rank, Stamping};
 
 use super::*;
 use crate::BatchWrite;

@@ -1,7 +1,7 @@
 //! Key listings.
 
-use shared::key::Key;
-use shared::wire::scan::ScanPage;
+use dynamo_types::key::Key;
+use dynamo_types::wire::scan::ScanPage;
 
 use super::*;
 use crate::keys::ScanOptions;

@@ -1,6 +1,6 @@
 //! Convergent updates find any live node and go at most once. Only reads that decode collections ask for them.
 
-use shared::wire::scan::{RecordPage, RecordScan, ScannedRecord};
+use dynamo_types::wire::scan::{RecordPage, RecordScan, ScannedRecord};
 
 use super::*;
 use crate::types::{ConvergentOptions, OperationError, Output, TypedError, Updated};

@@ -1,7 +1,7 @@
 //! Zone-aware routing.
 
-use shared::id::Name;
-use shared::wire::rpc::{BatchItem, BatchOutcome};
+use dynamo_types::id::Name;
+use dynamo_types::wire::rpc::{BatchItem, BatchOutcome};
 
 use super::*;
 use crate::BatchWrite;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use shared::id::Name;
-use shared::key::Key;
-use shared::level::Durability;
-use shared::wire::conditional::UpdateTrace;
-use shared::wire::update::{Convergent, Operation, TtlCondition, Update, Updated};
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::conditional::UpdateTrace;
+use dynamo_types::wire::update::{Convergent, Operation, TtlCondition, Update, Updated};
 
 use crate::client::Client;
 use crate::conditional::expiry;

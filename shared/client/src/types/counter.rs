@@ -1,8 +1,8 @@
 //! A counter that merges concurrent increments.
 
-use shared::id::Name;
-use shared::key::Key;
-use shared::wire::update::{Contents, Operation, OperationError};
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
+use dynamo_types::wire::update::{Contents, Operation, OperationError};
 
 use super::handle::{Handle, wrong_type};
 use super::{ConvergentOptions, TypedError};

@@ -1,7 +1,7 @@
 //! The error of counters, sets and maps.
 
-use shared::error::Outcome;
-use shared::wire::update::OperationError;
+use dynamo_types::error::Outcome;
+use dynamo_types::wire::update::OperationError;
 
 use crate::error::ClientError;
 

@@ -1,9 +1,9 @@
 //! The shared implementation of counters, sets and maps.
 
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::wire::types::DataType;
-use shared::wire::update::{Contents, Operation, OperationError, Output};
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::types::DataType;
+use dynamo_types::wire::update::{Contents, Operation, OperationError, Output};
 
 use super::{ConvergentOptions, TypedError};
 use crate::client::Client;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::wire::types::Collection;
-use shared::wire::update::{Contents, Operation, OperationError};
+use dynamo_types::id::Name;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::{Contents, Operation, OperationError};
 
 use super::handle::{Handle, value, wrong_type};
 use super::{ConvergentOptions, TypedError};

@@ -71,12 +71,12 @@ mod set;
 
 pub use convergent::ConvergentOptions;
 pub use counter::Counter;
+pub use dynamo_types::wire::inspect::{
+    COUNTER_TOTALS_WARNING, Contribution, Element, Inspection, Replica, Stored, TtlChange,
+};
+pub use dynamo_types::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collection, DataType};
+pub use dynamo_types::wire::update::{Contents, Operation, OperationError, Output, Updated};
 pub use error::TypedError;
 pub use map::Map;
 pub(crate) use read::any_type;
 pub use set::Set;
-pub use shared::wire::inspect::{
-    COUNTER_TOTALS_WARNING, Contribution, Element, Inspection, Replica, Stored, TtlChange,
-};
-pub use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collection, DataType};
-pub use shared::wire::update::{Contents, Operation, OperationError, Output, Updated};

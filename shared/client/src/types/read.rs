@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use shared::id::Name;
-use shared::key::Key;
-use shared::token::Token;
-use shared::wire::client::Got;
-use shared::wire::inspect::Inspection;
-use shared::wire::rpc::{Answer, Options, Verb};
+use dynamo_types::id::Name;
+use dynamo_types::key::Key;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::inspect::Inspection;
+use dynamo_types::wire::rpc::{Answer, Options, Verb};
 
 use crate::client::{Client, call, unexpected_response};
 use crate::error::ClientError;

@@ -2,7 +2,7 @@
 
 mod acquaintances {
     use dynamo_client::acquaintances::LastSeen;
-    use shared::id::Name;
+    use dynamo_types::id::Name;
     use std::net::SocketAddr;
 
     released! { struct LastSeen {
@@ -13,10 +13,10 @@ mod acquaintances {
 mod conflicts {
     use dynamo_client::conflicts::{KnownConflict, NodeConflicts};
     use dynamo_client::error::ClientError;
-    use shared::id::BucketId;
-    use shared::key::Key;
-    use shared::token::Token;
-    use shared::wire::conflict::ConflictNote;
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::Key;
+    use dynamo_types::token::Token;
+    use dynamo_types::wire::conflict::ConflictNote;
     use std::net::SocketAddr;
 
     released! { struct KnownConflict {
@@ -29,8 +29,8 @@ mod error {
     use dynamo_client::error::{Attempt, Attempts, ClientError, Trouble};
     use dynamo_client::profile::ProfileError;
     use dynamo_transport::error::LinkError;
-    use shared::error::Failure;
-    use shared::id::Name;
+    use dynamo_types::error::Failure;
+    use dynamo_types::id::Name;
     use std::net::SocketAddr;
     use std::time::Duration;
 
@@ -63,7 +63,7 @@ mod findings {
 
 mod findings_clocks {
     use dynamo_client::findings::clocks::WrongClock;
-    use shared::id::Name;
+    use dynamo_types::id::Name;
 
     released! { struct WrongClock { node: Name, ahead_ms: i64, middle_ms: i64 }}
 }
@@ -86,18 +86,18 @@ mod findings_facts {
     };
     use dynamo_client::findings::thresholds::Thresholds;
     use dynamo_client::findings::viewpoint::Viewpoint;
-    use shared::id::{BucketId, Name, NodeId};
-    use shared::map::Bucket;
-    use shared::quorum::Quorum;
-    use shared::token::PartitionId;
-    use shared::wire::cluster::{PartitionView, Program, Revoked, Status};
-    use shared::wire::look::{DrainStatus, PeerStatus, StoreStatus};
-    use shared::wire::operation::{Operation, Transfer};
-    use shared::wire::plan::Change;
-    use shared::wire::protocol::Protocol;
-    use shared::wire::repair::{Reaping, RepairStatus};
-    use shared::wire::telemetry::Sample;
-    use shared::wire::vitals::{Machine, Vitals};
+    use dynamo_types::id::{BucketId, Name, NodeId};
+    use dynamo_types::map::Bucket;
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::cluster::{PartitionView, Program, Revoked, Status};
+    use dynamo_types::wire::look::{DrainStatus, PeerStatus, StoreStatus};
+    use dynamo_types::wire::operation::{Operation, Transfer};
+    use dynamo_types::wire::plan::Change;
+    use dynamo_types::wire::protocol::Protocol;
+    use dynamo_types::wire::repair::{Reaping, RepairStatus};
+    use dynamo_types::wire::telemetry::Sample;
+    use dynamo_types::wire::vitals::{Machine, Vitals};
     use std::net::SocketAddr;
     use std::path::PathBuf;
 
@@ -163,8 +163,8 @@ mod findings_viewpoint {
     use dynamo_client::acquaintances::LastSeen;
     use dynamo_client::findings::facts::{AuthorityFacts, CertificateFacts};
     use dynamo_client::findings::viewpoint::Viewpoint;
-    use shared::id::NodeId;
-    use shared::wire::vitals::CertificateSummary;
+    use dynamo_types::id::NodeId;
+    use dynamo_types::wire::vitals::CertificateSummary;
     use std::collections::BTreeMap;
     use std::path::PathBuf;
 
@@ -177,8 +177,8 @@ mod findings_viewpoint {
 
 mod health {
     use dynamo_client::health::{Demand, PartitionHealth, Presence, Service};
-    use shared::id::NodeId;
-    use shared::token::PartitionId;
+    use dynamo_types::id::NodeId;
+    use dynamo_types::token::PartitionId;
 
     released! { enum Presence { Up, Full, Down }}
     released! { struct Demand { r: u8, w: u8, strict: bool }}
@@ -192,7 +192,7 @@ mod health {
 mod keys {
     use dynamo_client::error::ClientError;
     use dynamo_client::keys::PartitionMissing;
-    use shared::token::PartitionId;
+    use dynamo_types::token::PartitionId;
 
     released! { struct PartitionMissing { partition: PartitionId, error: ClientError }}
 }
@@ -200,9 +200,9 @@ mod keys {
 mod options {
     use bytes::Bytes;
     use dynamo_client::options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
-    use shared::context::Context;
-    use shared::key::Key;
-    use shared::level::Durability;
+    use dynamo_types::context::Context;
+    use dynamo_types::key::Key;
+    use dynamo_types::level::Durability;
     use std::time::Duration;
 
     released! { struct GetOptions { r: Option<u8>, strict: Option<bool>, timeout: Option<Duration> }}
@@ -222,13 +222,13 @@ mod profile {
     use dynamo_client::profile::{Pair, Profile, ProfileError};
     use dynamo_transport::credentials::CredentialsError;
     use dynamo_transport::identity::Role;
-    use shared::id::Name;
+    use dynamo_types::id::Name;
     use std::io;
     use std::path::PathBuf;
 
     released! { enum ProfileError {
         NoHome, File { verb: &'static str, path: PathBuf, source: io::Error },
-        Malformed { path: PathBuf, place: String, reason: String }, BadName(shared::id::NotAName),
+        Malformed { path: PathBuf, place: String, reason: String }, BadName(dynamo_types::id::NotAName),
         NoneCurrent { path: PathBuf, is_there: bool, names: Vec<Name> },
         Unknown { name: Name, path: PathBuf, names: Vec<Name> },
         NoCertificate { wanted: &'static str, roles: &'static [Role] }, Credentials(CredentialsError),

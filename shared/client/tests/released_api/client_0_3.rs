@@ -6,9 +6,9 @@ mod admin {
     use dynamo_client::profile::Profile;
     use dynamo_client::settings::Settings;
     use dynamo_transport::credentials::Credentials;
-    use shared::wire::admin::{Admin, Done, Init};
-    use shared::wire::control::Command;
-    use shared::wire::replication::PlanQuery;
+    use dynamo_types::wire::admin::{Admin, Done, Init};
+    use dynamo_types::wire::control::Command;
+    use dynamo_types::wire::replication::PlanQuery;
     use std::net::SocketAddr;
     use std::time::Duration;
 
@@ -31,10 +31,10 @@ mod batch {
     use dynamo_client::client::Client;
     use dynamo_client::error::ClientError;
     use dynamo_client::options::{GetOptions, PutOptions};
-    use shared::id::Name;
-    use shared::key::{Key, Value};
-    use shared::wire::client::{Got, Written};
-    use shared::wire::rpc::Origin;
+    use dynamo_types::id::Name;
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::wire::client::{Got, Written};
+    use dynamo_types::wire::rpc::Origin;
 
     released! { open struct BatchWrite {
         bucket: Name, key: Key, value: Option<Value>, options: PutOptions, origin: Option<Origin>,
@@ -53,10 +53,10 @@ mod batch {
 mod census {
     use dynamo_client::census::Remembered;
     use dynamo_client::look::{Answers, Observer};
-    use shared::wire::look::{Look, NodeStatus, Seen, Whoami};
-    use shared::wire::operation::Transfer;
-    use shared::wire::repair::RepairStatus;
-    use shared::wire::telemetry::Since;
+    use dynamo_types::wire::look::{Look, NodeStatus, Seen, Whoami};
+    use dynamo_types::wire::operation::Transfer;
+    use dynamo_types::wire::repair::RepairStatus;
+    use dynamo_types::wire::telemetry::Since;
     use std::net::SocketAddr;
     use std::time::Duration;
 
@@ -77,11 +77,11 @@ mod client {
     use dynamo_client::profile::Profile;
     use dynamo_client::settings::Settings;
     use dynamo_transport::credentials::Credentials;
-    use shared::id::Name;
-    use shared::key::{Key, Value};
-    use shared::map::ClusterMap;
-    use shared::wire::client::{Got, Written};
-    use shared::wire::rpc::Origin;
+    use dynamo_types::id::Name;
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::map::ClusterMap;
+    use dynamo_types::wire::client::{Got, Written};
+    use dynamo_types::wire::rpc::Origin;
     use std::sync::Arc;
     use std::time::Duration;
 
@@ -104,10 +104,10 @@ mod conditional {
     use dynamo_client::client::Client;
     use dynamo_client::conditional::{Conditional, ConditionalOptions};
     use dynamo_client::error::ClientError;
-    use shared::id::Name;
-    use shared::key::{Key, Value};
-    use shared::wire::conditional::UpdateTrace;
-    use shared::wire::update::{Operation, Precondition, Updated, Version};
+    use dynamo_types::id::Name;
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::wire::conditional::UpdateTrace;
+    use dynamo_types::wire::update::{Operation, Precondition, Updated, Version};
     use std::time::Duration;
 
     released! { enum Conditional { Applied(Version), NotMet(Version) }}
@@ -131,7 +131,7 @@ mod conditional {
 mod conflicts {
     use dynamo_client::conflicts::ConflictStream;
     use dynamo_client::look::Observer;
-    use shared::wire::conflict::ConflictsAsked;
+    use dynamo_types::wire::conflict::ConflictsAsked;
     use std::net::SocketAddr;
     use std::time::Duration;
 
@@ -157,11 +157,11 @@ mod keys {
     use dynamo_client::error::ClientError;
     use dynamo_client::keys::{KeyStream, PartitionMissing, Record, RecordCursor, ScanOptions};
     use dynamo_client::options::{GetOptions, KeysOptions};
-    use shared::id::{BucketId, Name};
-    use shared::key::Key;
-    use shared::token::{PartitionId, Token};
-    use shared::wire::client::{Got, KeysPage};
-    use shared::wire::scan::{Digest, RecordScan};
+    use dynamo_types::id::{BucketId, Name};
+    use dynamo_types::key::Key;
+    use dynamo_types::token::{PartitionId, Token};
+    use dynamo_types::wire::client::{Got, KeysPage};
+    use dynamo_types::wire::scan::{Digest, RecordScan};
     use std::time::Duration;
 
     released! { open struct ScanOptions {
@@ -192,7 +192,7 @@ mod keys {
 mod largest {
     use dynamo_client::error::ClientError;
     use dynamo_client::largest::LargestKeys;
-    use shared::wire::usage::KeySize;
+    use dynamo_types::wire::usage::KeySize;
 
     released! { open struct LargestKeys {
         keys: Vec<KeySize>, partitions_read: u32, error: Option<ClientError>,
@@ -206,17 +206,17 @@ mod look {
     use dynamo_client::settings::Settings;
     use dynamo_transport::credentials::Credentials;
     use dynamo_transport::identity::Identity;
-    use shared::id::BucketId;
-    use shared::key::Key;
-    use shared::map::ClusterMap;
-    use shared::wire::cluster::{ClusterView, RingView};
-    use shared::wire::control::{Query, Report};
-    use shared::wire::look::{Look, NodeStatus, Seen, Whoami};
-    use shared::wire::operation::Transfer;
-    use shared::wire::plan::{Change, Objective, Plan, Proposal};
-    use shared::wire::repair::{QuarantinePage, RepairStatus};
-    use shared::wire::replication::{PlanQuery, ReplicationReport};
-    use shared::wire::telemetry::{Page, Since};
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::Key;
+    use dynamo_types::map::ClusterMap;
+    use dynamo_types::wire::cluster::{ClusterView, RingView};
+    use dynamo_types::wire::control::{Query, Report};
+    use dynamo_types::wire::look::{Look, NodeStatus, Seen, Whoami};
+    use dynamo_types::wire::operation::Transfer;
+    use dynamo_types::wire::plan::{Change, Objective, Plan, Proposal};
+    use dynamo_types::wire::repair::{QuarantinePage, RepairStatus};
+    use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
+    use dynamo_types::wire::telemetry::{Page, Since};
     use std::net::SocketAddr;
     use std::time::Duration;
 
@@ -256,9 +256,9 @@ mod trace {
     use dynamo_client::client::Client;
     use dynamo_client::error::ClientError;
     use dynamo_client::options::{GetOptions, PutOptions};
-    use shared::id::Name;
-    use shared::key::{Key, Value};
-    use shared::wire::trace::Trace;
+    use dynamo_types::id::Name;
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::wire::trace::Trace;
 
     released! { impl Client {
         fn trace_get(&Client, &Name, &Key, &GetOptions).await -> Result<Trace, ClientError>;
@@ -272,14 +272,14 @@ mod types {
     use dynamo_client::error::ClientError;
     use dynamo_client::options::GetOptions;
     use dynamo_client::types::{ConvergentOptions, Counter, Map, Set, TypedError};
-    use shared::error::Outcome;
-    use shared::id::Name;
-    use shared::key::{Key, Value};
-    use shared::level::Durability;
-    use shared::wire::client::Got;
-    use shared::wire::conditional::UpdateTrace;
-    use shared::wire::inspect::Inspection;
-    use shared::wire::update::{Operation, OperationError, Updated};
+    use dynamo_types::error::Outcome;
+    use dynamo_types::id::Name;
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::level::Durability;
+    use dynamo_types::wire::client::Got;
+    use dynamo_types::wire::conditional::UpdateTrace;
+    use dynamo_types::wire::inspect::Inspection;
+    use dynamo_types::wire::update::{Operation, OperationError, Updated};
     use std::collections::{BTreeMap, BTreeSet};
     use std::time::Duration;
 

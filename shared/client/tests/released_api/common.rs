@@ -1,13 +1,13 @@
 //! The released types of `shared`.
 
 mod context {
-    use shared::context::NotAContext;
+    use dynamo_types::context::NotAContext;
 
     released! { enum NotAContext { TooLong(usize), NotBase64(String) }}
 }
 
 mod error {
-    use shared::error::{Failure, Outcome};
+    use dynamo_types::error::{Failure, Outcome};
 
     released! { enum Failure {
         Malformed { reason: String }, NotAuthorised { reason: String }, Waiting { node: String },
@@ -26,7 +26,7 @@ mod error {
 }
 
 mod id {
-    use shared::id::{Boot, NotAName, NotAnId};
+    use dynamo_types::id::{Boot, NotAName, NotAnId};
 
     released! { struct NotAnId { text: String, what: &'static str, digits: usize }}
     released!(struct Boot(u64));
@@ -35,25 +35,25 @@ mod id {
 
 mod key {
     use bytes::Bytes;
-    use shared::key::{KeyLength, Value};
+    use dynamo_types::key::{KeyLength, Value};
 
     released! { struct KeyLength { bytes: usize }}
     released!(struct Value(Bytes));
 }
 
 mod level {
-    use shared::level::{Durability, NotADurability};
+    use dynamo_types::level::{Durability, NotADurability};
 
     released! { enum Durability { Buffered, Synced }}
     released!(struct NotADurability(String));
 }
 
 mod map {
-    use shared::id::{BucketId, ClusterId, Name, NodeId};
-    use shared::level::Durability;
-    use shared::map::{Bucket, ClusterMap, ClusterSettings, ConflictPolicy, Member};
-    use shared::quorum::Quorum;
-    use shared::token::Partitions;
+    use dynamo_types::id::{BucketId, ClusterId, Name, NodeId};
+    use dynamo_types::level::Durability;
+    use dynamo_types::map::{Bucket, ClusterMap, ClusterSettings, ConflictPolicy, Member};
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::token::Partitions;
     use std::collections::BTreeMap;
     use std::net::SocketAddr;
 
@@ -75,7 +75,7 @@ mod map {
 }
 
 mod quantity {
-    use shared::quantity::{NotADuration, NotASize};
+    use dynamo_types::quantity::{NotADuration, NotASize};
 
     released! { enum NotADuration {
         Ambiguous(String), NoUnit(String), NotInMilliseconds(String), Other(String),
@@ -84,13 +84,13 @@ mod quantity {
 }
 
 mod quorum {
-    use shared::quorum::NotAQuorum;
+    use dynamo_types::quorum::NotAQuorum;
 
     released! { struct NotAQuorum { name: &'static str, given: u8, max: u8 }}
 }
 
 mod text {
-    use shared::text::{Encoding, NotText};
+    use dynamo_types::text::{Encoding, NotText};
 
     released! { enum Encoding { Utf8, Utf16Little, Utf16Big }}
     released! { enum NotText {
@@ -99,7 +99,7 @@ mod text {
 }
 
 mod token {
-    use shared::token::{NotPartitions, PartitionId, Token};
+    use dynamo_types::token::{NotPartitions, PartitionId, Token};
 
     released!(struct Token(u128));
     released!(struct PartitionId(u32));

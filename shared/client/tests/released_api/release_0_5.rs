@@ -1,15 +1,15 @@
 //! What release 0.5 added to `shared` and `dynamo-client`.
 
 mod wire {
-    use shared::id::BucketId;
-    use shared::wire::admin::Init;
-    use shared::wire::clients::Traffic;
-    use shared::wire::conditional::ConditionalReport;
-    use shared::wire::control::Command;
-    use shared::wire::node::{NodeReport, Outlier, PeerLink};
-    use shared::wire::replication::ReplicationReport;
-    use shared::wire::rpc::{Options, Response};
-    use shared::wire::settings::ClusterConfig;
+    use dynamo_types::id::BucketId;
+    use dynamo_types::wire::admin::Init;
+    use dynamo_types::wire::clients::Traffic;
+    use dynamo_types::wire::conditional::ConditionalReport;
+    use dynamo_types::wire::control::Command;
+    use dynamo_types::wire::node::{NodeReport, Outlier, PeerLink};
+    use dynamo_types::wire::replication::ReplicationReport;
+    use dynamo_types::wire::rpc::{Options, Response};
+    use dynamo_types::wire::settings::ClusterConfig;
     use std::collections::BTreeSet;
     use std::fmt::Debug;
 
@@ -31,8 +31,8 @@ mod wire {
 mod client {
     use dynamo_client::findings::Check;
     use dynamo_client::{Administrator, Client, ClientError};
-    use shared::id::Name;
-    use shared::wire::admin::Init;
+    use dynamo_types::id::Name;
+    use dynamo_types::wire::admin::Init;
     use std::net::SocketAddr;
 
     released! { impl Administrator {

@@ -1,8 +1,8 @@
 //! What release 0.6 added to `shared` and `dynamo-client`.
 
 mod wire {
-    use shared::wire::node::NodeReport;
-    use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+    use dynamo_types::wire::node::NodeReport;
+    use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
     released! { open struct NodeReport { diverged: Vec<String>, awaited_hints: Option<u64> }}
     released! { open struct BucketConfig { local_conditions: bool }}

@@ -3,7 +3,7 @@
 mod authority {
     use dynamo_transport::authority::{AuthorityError, Believed, Issued, Subject, Window};
     use dynamo_transport::identity::{Identity, NotAnIdentity};
-    use shared::id::{Name, NodeId};
+    use dynamo_types::id::{Name, NodeId};
     use std::io;
     use std::path::PathBuf;
 
@@ -50,7 +50,7 @@ mod endpoint {
     use dynamo_transport::connection::Connection;
     use dynamo_transport::endpoint::Accepted;
     use dynamo_transport::identity::Identity;
-    use shared::wire::Plane;
+    use dynamo_types::wire::Plane;
     use std::net::SocketAddr;
 
     released! { struct Accepted {
@@ -80,7 +80,7 @@ mod error {
 
 mod identity {
     use dynamo_transport::identity::{Identity, NotAnIdentity, Role};
-    use shared::id::{ClusterId, Name, NodeId};
+    use dynamo_types::id::{ClusterId, Name, NodeId};
 
     released! { enum Role { Node, Admin, Operator, Client }}
     released! { struct Identity {
@@ -99,7 +99,7 @@ mod incoming {
 
 mod settings {
     use dynamo_transport::settings::{Clock, Settings};
-    use shared::wire::protocol::Protocol;
+    use dynamo_types::wire::protocol::Protocol;
     use std::time::Duration;
 
     released! { struct Settings {
@@ -114,7 +114,7 @@ mod settings {
 mod turned_away {
     use dynamo_transport::identity::Identity;
     use dynamo_transport::turned_away::TurnedAway;
-    use shared::wire::Plane;
+    use dynamo_types::wire::Plane;
     use std::net::SocketAddr;
 
     released! { struct TurnedAway {

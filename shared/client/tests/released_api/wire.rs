@@ -1,7 +1,7 @@
-//! The released types of `shared::wire`.
+//! The released types of `dynamo_types::wire`.
 
 mod root {
-    use shared::wire::{NotAMessage, Plane};
+    use dynamo_types::wire::{NotAMessage, Plane};
 
     released! { enum Plane { Peer, Client, Look, Admin }}
     released! { enum NotAMessage {
@@ -10,27 +10,27 @@ mod root {
 }
 
 mod access {
-    use shared::id::Name;
-    use shared::wire::access::{AccessToken, Grant};
+    use dynamo_types::id::Name;
+    use dynamo_types::wire::access::{AccessToken, Grant};
 
     released! { struct Grant { name: Name, buckets: Vec<Name>, is_read_only: bool }}
     released! { struct AccessToken { grant: Grant, issued_ms: u64, issued_by: String }}
 }
 
 mod admin {
-    use shared::id::{BucketId, Name, NodeId, OperationId, PlanId};
-    use shared::key::Key;
-    use shared::level::Durability;
-    use shared::map::{ClusterSettings, ConflictPolicy};
-    use shared::quorum::Quorum;
-    use shared::token::Partitions;
-    use shared::wire::access::{Grant, SecretHash};
-    use shared::wire::admin::{
+    use dynamo_types::id::{BucketId, Name, NodeId, OperationId, PlanId};
+    use dynamo_types::key::Key;
+    use dynamo_types::level::Durability;
+    use dynamo_types::map::{ClusterSettings, ConflictPolicy};
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::token::Partitions;
+    use dynamo_types::wire::access::{Grant, SecretHash};
+    use dynamo_types::wire::admin::{
         Admin, BucketExpects, BucketPatch, Commit, Done, Init, InitMember, RevokedCertificate,
     };
-    use shared::wire::plan::Change;
-    use shared::wire::protocol::Protocol;
-    use shared::wire::repair::Scope;
+    use dynamo_types::wire::plan::Change;
+    use dynamo_types::wire::protocol::Protocol;
+    use dynamo_types::wire::repair::Scope;
     use std::net::SocketAddr;
 
     released! { enum Admin {
@@ -69,7 +69,7 @@ mod admin {
 }
 
 mod audit {
-    use shared::wire::audit::{AuditEntry, AuditEvent, AuditKind, AuditLine, Break};
+    use dynamo_types::wire::audit::{AuditEntry, AuditEvent, AuditKind, AuditLine, Break};
 
     released! { struct AuditLine { sequence: u64, text: String }}
     released! { struct AuditEntry<u8> {
@@ -87,19 +87,19 @@ mod audit {
 }
 
 mod client {
-    use shared::context::Context;
-    use shared::error::Failure;
-    use shared::id::{BucketId, NodeId, RequestId};
-    use shared::key::{Key, Value};
-    use shared::level::Durability;
-    use shared::map::{ClusterMap, ConflictPolicy};
-    use shared::token::PartitionId;
-    use shared::wire::client::{
+    use dynamo_types::context::Context;
+    use dynamo_types::error::Failure;
+    use dynamo_types::id::{BucketId, NodeId, RequestId};
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::level::Durability;
+    use dynamo_types::map::{ClusterMap, ConflictPolicy};
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::client::{
         Answer, ClockEntry, Get, Got, Keys, KeysPage, Listed, Listing, Put, Request, Response, Sibling, Verb,
         Written,
     };
-    use shared::wire::conflict::Circumstances;
-    use shared::wire::trace::{Trace, Traced};
+    use dynamo_types::wire::conflict::Circumstances;
+    use dynamo_types::wire::trace::{Trace, Traced};
     use std::sync::Arc;
 
     released! { struct Request {
@@ -142,17 +142,17 @@ mod client {
 }
 
 mod cluster {
-    use shared::id::{Boot, ClusterId, Name, NodeId, OperationId};
-    use shared::quorum::Quorum;
-    use shared::token::PartitionId;
-    use shared::wire::cluster::{
+    use dynamo_types::id::{Boot, ClusterId, Name, NodeId, OperationId};
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::cluster::{
         ClusterView, NodeView, PartitionView, Phase, Program, Revoked, RingChange, RingView, Status,
         TransferLimits,
     };
-    use shared::wire::look::Liveness;
-    use shared::wire::operation::Operation;
-    use shared::wire::plan::{Change, Staged};
-    use shared::wire::protocol::Protocol;
+    use dynamo_types::wire::look::Liveness;
+    use dynamo_types::wire::operation::Operation;
+    use dynamo_types::wire::plan::{Change, Staged};
+    use dynamo_types::wire::protocol::Protocol;
     use std::net::SocketAddr;
 
     released! { enum Status { Waiting, Joining, Active, Leaving, Lost, Left }}
@@ -180,9 +180,9 @@ mod cluster {
 }
 
 mod conflict {
-    use shared::id::BucketId;
-    use shared::key::Key;
-    use shared::wire::conflict::{
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::Key;
+    use dynamo_types::wire::conflict::{
         Cause, Circumstances, Conflict, ConflictNote, ConflictsAsked, ConflictsPage,
     };
 
@@ -203,7 +203,7 @@ mod conflict {
 
 mod frame {
     use bytes::Bytes;
-    use shared::wire::frame::{Frame, Kind, NotAFrame};
+    use dynamo_types::wire::frame::{Frame, Kind, NotAFrame};
 
     released! { enum Kind { Ask, Answer, Tell, Refusal }}
     released! { struct Frame { kind: Kind, correlation: u64, payload: Bytes }}
@@ -211,8 +211,8 @@ mod frame {
 }
 
 mod hint {
-    use shared::id::NodeId;
-    use shared::wire::hint::{HintDrop, HintsKept, HintsView};
+    use dynamo_types::id::NodeId;
+    use dynamo_types::wire::hint::{HintDrop, HintsKept, HintsView};
 
     released! { struct HintsView { kept: Vec<HintsKept>, drops: Vec<HintDrop> }}
     released! { struct HintsKept {
@@ -225,25 +225,25 @@ mod hint {
 }
 
 mod look {
-    use shared::id::{Boot, BucketId, ClusterId, Name, NodeId};
-    use shared::key::Key;
-    use shared::map::ClusterMap;
-    use shared::token::PartitionId;
-    use shared::wire::access::AccessToken;
-    use shared::wire::audit::AuditLine;
-    use shared::wire::cluster::{ClusterView, RingView};
-    use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
-    use shared::wire::hint::HintsView;
-    use shared::wire::look::{
+    use dynamo_types::id::{Boot, BucketId, ClusterId, Name, NodeId};
+    use dynamo_types::key::Key;
+    use dynamo_types::map::ClusterMap;
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::access::AccessToken;
+    use dynamo_types::wire::audit::AuditLine;
+    use dynamo_types::wire::cluster::{ClusterView, RingView};
+    use dynamo_types::wire::conflict::{ConflictsAsked, ConflictsPage};
+    use dynamo_types::wire::hint::HintsView;
+    use dynamo_types::wire::look::{
         CompactionStatus, Counters, DrainStatus, Liveness, Look, NodeStatus, PeerStatus, Seen, StoreStatus,
         Whoami,
     };
-    use shared::wire::operation::Transfer;
-    use shared::wire::plan::{Change, Objective, Plan, Proposal};
-    use shared::wire::protocol::Protocol;
-    use shared::wire::repair::{Comparison, QuarantinePage, Reaping, RepairStatus};
-    use shared::wire::telemetry::{Page, Since};
-    use shared::wire::vitals::Vitals;
+    use dynamo_types::wire::operation::Transfer;
+    use dynamo_types::wire::plan::{Change, Objective, Plan, Proposal};
+    use dynamo_types::wire::protocol::Protocol;
+    use dynamo_types::wire::repair::{Comparison, QuarantinePage, Reaping, RepairStatus};
+    use dynamo_types::wire::telemetry::{Page, Since};
+    use dynamo_types::wire::vitals::Vitals;
     use std::net::SocketAddr;
 
     released! { enum Look {
@@ -293,10 +293,10 @@ mod look {
 }
 
 mod operation {
-    use shared::id::{NodeId, OperationId, PlanId};
-    use shared::token::PartitionId;
-    use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
-    use shared::wire::plan::{Author, Change};
+    use dynamo_types::id::{NodeId, OperationId, PlanId};
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::operation::{Operation, OperationState, Transfer, TransferStage};
+    use dynamo_types::wire::plan::{Author, Change};
 
     released! { enum OperationState { Running, Cancelling, Done, Cancelled }}
     released! { struct Operation {
@@ -314,9 +314,11 @@ mod operation {
 }
 
 mod plan {
-    use shared::id::{ClusterId, Name, NodeId, PlanId};
-    use shared::token::PartitionId;
-    use shared::wire::plan::{Author, Blocker, Change, Move, Objective, Pair, Plan, Proposal, Share, Staged};
+    use dynamo_types::id::{ClusterId, Name, NodeId, PlanId};
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::plan::{
+        Author, Blocker, Change, Move, Objective, Pair, Plan, Proposal, Share, Staged,
+    };
 
     released! { enum Change {
         Join { node: Name, weight: u32, zone: Option<Name> }, Leave { node: Name },
@@ -347,16 +349,16 @@ mod plan {
 }
 
 mod protocol {
-    use shared::wire::protocol::{Protocol, TooOld};
+    use dynamo_types::wire::protocol::{Protocol, TooOld};
 
     released! { struct TooOld { needs: Protocol, spoken: Protocol }}
 }
 
 mod repair {
-    use shared::id::{BucketId, NodeId};
-    use shared::key::{Key, Value};
-    use shared::token::PartitionId;
-    use shared::wire::repair::{
+    use dynamo_types::id::{BucketId, NodeId};
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::repair::{
         Comparison, ComparisonPurpose, HeldUp, QuarantinePage, Quarantined, QuarantinedValue, Reaping,
         RepairStatus, Round, Scope, Task, TaskKind,
     };
@@ -389,12 +391,12 @@ mod repair {
 
 mod telemetry {
     use bytes::Bytes;
-    use shared::id::{Boot, BucketId, NodeId};
-    use shared::token::Token;
-    use shared::wire::look::{Counters, Liveness, StoreStatus};
-    use shared::wire::operation::Transfer;
-    use shared::wire::repair::Comparison;
-    use shared::wire::telemetry::{
+    use dynamo_types::id::{Boot, BucketId, NodeId};
+    use dynamo_types::token::Token;
+    use dynamo_types::wire::look::{Counters, Liveness, StoreStatus};
+    use dynamo_types::wire::operation::Transfer;
+    use dynamo_types::wire::repair::Comparison;
+    use dynamo_types::wire::telemetry::{
         AnswerSample, Cursor, Histogram, HotKey, NotAHistogram, OperationSample, OtherSample, Packed, Page,
         PeerSample, RangeSample, Resolution, SampleWith, Since, Start, StateSample, StoredRange,
     };
@@ -440,11 +442,11 @@ mod telemetry {
 }
 
 mod trace {
-    use shared::error::Failure;
-    use shared::id::NodeId;
-    use shared::level::Durability;
-    use shared::wire::client::{ClockEntry, Get, Got, Put, Written};
-    use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
+    use dynamo_types::error::Failure;
+    use dynamo_types::id::NodeId;
+    use dynamo_types::level::Durability;
+    use dynamo_types::wire::client::{ClockEntry, Get, Got, Put, Written};
+    use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
     released! { enum Traced { Get(Get), Put(Put) }}
     released! { struct Trace {
@@ -465,9 +467,9 @@ mod trace {
 }
 
 mod vitals {
-    use shared::id::NodeId;
-    use shared::wire::conflict::Conflict;
-    use shared::wire::vitals::{
+    use dynamo_types::id::NodeId;
+    use dynamo_types::wire::conflict::Conflict;
+    use dynamo_types::wire::vitals::{
         Absentee, CertificateSummary, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals,
     };
 

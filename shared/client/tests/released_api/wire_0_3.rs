@@ -1,8 +1,8 @@
-//! The types that release 0.3 added to `shared::wire`.
+//! The types that release 0.3 added to `dynamo_types::wire`.
 
 mod background {
-    use shared::id::{Name, NodeId};
-    use shared::wire::background::{BackgroundSettings, BackgroundStatus, Job, JobKind, Limit};
+    use dynamo_types::id::{Name, NodeId};
+    use dynamo_types::wire::background::{BackgroundSettings, BackgroundStatus, Job, JobKind, Limit};
 
     released! { open struct BackgroundSettings {
         latency_objective_ms: u32, min_percent: u8, max_percent: u8,
@@ -23,11 +23,11 @@ mod background {
 }
 
 mod clients {
-    use shared::id::Name;
-    use shared::wire::clients::{
+    use dynamo_types::id::Name;
+    use dynamo_types::wire::clients::{
         ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Occurrences, Port, PortStats, Traffic,
     };
-    use shared::wire::telemetry::Histogram;
+    use dynamo_types::wire::telemetry::Histogram;
     use std::net::IpAddr;
 
     released! { open enum Port { Quic, Http, Redis }}
@@ -56,13 +56,13 @@ mod clients {
 }
 
 mod conditional {
-    use shared::error::Failure;
-    use shared::id::NodeId;
-    use shared::wire::conditional::{
+    use dynamo_types::error::Failure;
+    use dynamo_types::id::NodeId;
+    use dynamo_types::wire::conditional::{
         ConditionalReport, ConditionalStats, RoundEvent, RoundPhase, RoundStep, UpdateTrace,
     };
-    use shared::wire::telemetry::Histogram;
-    use shared::wire::update::Updated;
+    use dynamo_types::wire::telemetry::Histogram;
+    use dynamo_types::wire::update::Updated;
 
     released! { open struct UpdateTrace {
         proposer: NodeId, owners: Vec<NodeId>, needed: u8, events: Vec<RoundEvent>,
@@ -81,23 +81,23 @@ mod conditional {
 }
 
 mod control {
-    use shared::id::{BucketId, Name};
-    use shared::map::ClusterSettings;
-    use shared::token::PartitionId;
-    use shared::wire::admin::{BucketExpects, BucketPatch};
-    use shared::wire::background::{BackgroundSettings, BackgroundStatus};
-    use shared::wire::clients::ClientsReport;
-    use shared::wire::conditional::ConditionalReport;
-    use shared::wire::control::{Command, Query, Report, Tuning};
-    use shared::wire::node::{BackupRecord, ConfigurationReport, NodeReport};
-    use shared::wire::options::{BucketOptions, BucketOptionsPatch, TokenOptions};
-    use shared::wire::plan::{Change, Plan};
-    use shared::wire::replication::{PlanQuery, ReplicationReport};
-    use shared::wire::slowlog::{SlowLogPage, SlowLogQuery};
-    use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage, UsageReport};
+    use dynamo_types::id::{BucketId, Name};
+    use dynamo_types::map::ClusterSettings;
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::admin::{BucketExpects, BucketPatch};
+    use dynamo_types::wire::background::{BackgroundSettings, BackgroundStatus};
+    use dynamo_types::wire::clients::ClientsReport;
+    use dynamo_types::wire::conditional::ConditionalReport;
+    use dynamo_types::wire::control::{Command, Query, Report, Tuning};
+    use dynamo_types::wire::node::{BackupRecord, ConfigurationReport, NodeReport};
+    use dynamo_types::wire::options::{BucketOptions, BucketOptionsPatch, TokenOptions};
+    use dynamo_types::wire::plan::{Change, Plan};
+    use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
+    use dynamo_types::wire::slowlog::{SlowLogPage, SlowLogQuery};
+    use dynamo_types::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage, UsageReport};
     use std::collections::BTreeMap;
 
-    type Received = shared::wire::control::Received<u8, Query>;
+    type Received = dynamo_types::wire::control::Received<u8, Query>;
 
     released! { enum Received { Base(u8), Extension(Query) }}
     released! { open enum Query {
@@ -122,12 +122,12 @@ mod control {
 }
 
 mod inspect {
-    use shared::id::NodeId;
-    use shared::key::Value;
-    use shared::wire::client::{ClockEntry, Sibling};
-    use shared::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, TtlChange};
-    use shared::wire::types::DataType;
-    use shared::wire::update::Contents;
+    use dynamo_types::id::NodeId;
+    use dynamo_types::key::Value;
+    use dynamo_types::wire::client::{ClockEntry, Sibling};
+    use dynamo_types::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, TtlChange};
+    use dynamo_types::wire::types::DataType;
+    use dynamo_types::wire::update::Contents;
 
     released! { open struct Inspection { replicas: Vec<Replica>, merged: Stored }}
     released! { open struct Replica {
@@ -143,9 +143,9 @@ mod inspect {
 }
 
 mod node {
-    use shared::id::NodeId;
-    use shared::wire::look::CompactionStatus;
-    use shared::wire::node::{
+    use dynamo_types::id::NodeId;
+    use dynamo_types::wire::look::CompactionStatus;
+    use dynamo_types::wire::node::{
         BackupRecord, ConfigurationReport, NodeReport, Outage, OutageKind, PacketLoss, PeerLink, Probe,
         Reload, Setting,
     };
@@ -179,7 +179,7 @@ mod node {
 }
 
 mod options {
-    use shared::wire::options::{BucketOptions, BucketOptionsPatch, Quota, TokenOptions};
+    use dynamo_types::wire::options::{BucketOptions, BucketOptionsPatch, Quota, TokenOptions};
     use std::num::NonZeroU32;
 
     released! { open struct BucketOptions { quota: Quota, linearizable: bool }}
@@ -191,10 +191,10 @@ mod options {
 }
 
 mod replication {
-    use shared::id::OperationId;
-    use shared::quorum::Quorum;
-    use shared::wire::plan::{Author, Change};
-    use shared::wire::replication::{PlanQuery, ReplicasChange, ReplicationReport, StagedReplicas};
+    use dynamo_types::id::OperationId;
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::wire::plan::{Author, Change};
+    use dynamo_types::wire::replication::{PlanQuery, ReplicasChange, ReplicationReport, StagedReplicas};
     use std::collections::BTreeMap;
 
     released! { open struct ReplicationReport {
@@ -207,18 +207,18 @@ mod replication {
 }
 
 mod rpc {
-    use shared::error::Failure;
-    use shared::id::RequestId;
-    use shared::map::{ClusterMap, ConflictPolicy};
-    use shared::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
-    use shared::wire::conditional::UpdateTrace;
-    use shared::wire::inspect::Inspection;
-    use shared::wire::rpc::{
+    use dynamo_types::error::Failure;
+    use dynamo_types::id::RequestId;
+    use dynamo_types::map::{ClusterMap, ConflictPolicy};
+    use dynamo_types::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
+    use dynamo_types::wire::conditional::UpdateTrace;
+    use dynamo_types::wire::inspect::Inspection;
+    use dynamo_types::wire::rpc::{
         Answer, BatchItem, BatchOutcome, Options, Origin, Rank, Request, Response, Stamping, Verb,
     };
-    use shared::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
-    use shared::wire::trace::{Trace, Traced};
-    use shared::wire::update::{Update, Updated};
+    use dynamo_types::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
+    use dynamo_types::wire::trace::{Trace, Traced};
+    use dynamo_types::wire::update::{Update, Updated};
     use std::sync::Arc;
 
     released! { open struct Request {
@@ -237,7 +237,7 @@ mod rpc {
     }}
     released! { open struct Response {
         state_version: u64, is_draining: bool, result: Result<Answer, Failure>, retry_after_ms: Option<u64>,
-        wall_ms: Option<u64>, timing: Option<shared::wire::slowlog::Timing>, farthest_rtt_ms: u32,
+        wall_ms: Option<u64>, timing: Option<dynamo_types::wire::slowlog::Timing>, farthest_rtt_ms: u32,
     }}
     released! { open enum Answer {
         Got(Got), Written(Written), Keys(KeysPage), Map(Option<Arc<ClusterMap>>), Traced(Box<Trace>),
@@ -252,11 +252,13 @@ mod rpc {
 }
 
 mod scan {
-    use shared::id::BucketId;
-    use shared::key::Key;
-    use shared::token::{PartitionId, Token};
-    use shared::wire::client::Got;
-    use shared::wire::scan::{Digest, DigestPage, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord};
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::Key;
+    use dynamo_types::token::{PartitionId, Token};
+    use dynamo_types::wire::client::Got;
+    use dynamo_types::wire::scan::{
+        Digest, DigestPage, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord,
+    };
 
     released! { open struct Scan {
         bucket: BucketId, first: Token, last: Token, seek: Option<Key>, limit: u32, r: Option<u8>,
@@ -274,9 +276,9 @@ mod scan {
 
 mod slowlog {
     use bytes::Bytes;
-    use shared::id::{Name, NodeId};
-    use shared::wire::clients::ClientId;
-    use shared::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest, Timing};
+    use dynamo_types::id::{Name, NodeId};
+    use dynamo_types::wire::clients::ClientId;
+    use dynamo_types::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest, Timing};
 
     released! { open struct Timing {
         disk_us: u32, network_us: u32, replica: Option<NodeId>, forwarded_to: Option<NodeId>,
@@ -293,8 +295,8 @@ mod slowlog {
 }
 
 mod types {
-    use shared::key::Value;
-    use shared::wire::types::{Collection, DataType};
+    use dynamo_types::key::Value;
+    use dynamo_types::wire::types::{Collection, DataType};
     use std::collections::{BTreeMap, BTreeSet};
 
     released! { open enum DataType { String, Counter, Map, Set }}
@@ -302,12 +304,12 @@ mod types {
 }
 
 mod update {
-    use shared::context::Context;
-    use shared::id::BucketId;
-    use shared::key::{Key, Value};
-    use shared::level::Durability;
-    use shared::wire::types::{Collection, DataType};
-    use shared::wire::update::{
+    use dynamo_types::context::Context;
+    use dynamo_types::id::BucketId;
+    use dynamo_types::key::{Key, Value};
+    use dynamo_types::level::Durability;
+    use dynamo_types::wire::types::{Collection, DataType};
+    use dynamo_types::wire::update::{
         Contents, Convergent, Expiry, Operation, OperationError, Output, Precondition, SetCondition,
         TtlCondition, Update, Updated, Version,
     };
@@ -353,11 +355,11 @@ mod update {
 }
 
 mod usage {
-    use shared::id::{BucketId, Name};
-    use shared::key::Key;
-    use shared::token::PartitionId;
-    use shared::wire::options::BucketOptions;
-    use shared::wire::usage::{
+    use dynamo_types::id::{BucketId, Name};
+    use dynamo_types::key::Key;
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::options::BucketOptions;
+    use dynamo_types::wire::usage::{
         BucketUsage, KeySize, LargestKeysPage, LargestKeysQuery, PartitionUsage, Usage, UsageReport,
     };
     use std::collections::BTreeMap;

@@ -1,32 +1,32 @@
 //! What release 0.4 added to `shared`.
 
 mod clients {
-    use shared::wire::clients::ClientErrors;
+    use dynamo_types::wire::clients::ClientErrors;
 
     released! { open struct ClientErrors { message: Option<String> }}
 }
 
 mod control {
-    use shared::id::{BucketId, Name, NodeId, OperationId};
-    use shared::key::Key;
-    use shared::map::ClusterMap;
-    use shared::wire::access::{AccessToken, Grant, SecretHash};
-    use shared::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};
-    use shared::wire::audit::AuditLine;
-    use shared::wire::cluster::{ClusterView, RingView};
-    use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
-    use shared::wire::control::{Command, Query, Report};
-    use shared::wire::hint::HintsView;
-    use shared::wire::node::NodeReport;
-    use shared::wire::operation::Transfer;
-    use shared::wire::options::TokenOptions;
-    use shared::wire::plan::{Objective, Proposal};
-    use shared::wire::protocol::Protocol;
-    use shared::wire::repair::{QuarantinePage, RepairStatus, Scope};
-    use shared::wire::replication::PlanQuery;
-    use shared::wire::settings::{BucketConfig, BucketConfigPatch, ClusterConfig};
-    use shared::wire::status::Whoami;
-    use shared::wire::telemetry::{Page, Since};
+    use dynamo_types::id::{BucketId, Name, NodeId, OperationId};
+    use dynamo_types::key::Key;
+    use dynamo_types::map::ClusterMap;
+    use dynamo_types::wire::access::{AccessToken, Grant, SecretHash};
+    use dynamo_types::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};
+    use dynamo_types::wire::audit::AuditLine;
+    use dynamo_types::wire::cluster::{ClusterView, RingView};
+    use dynamo_types::wire::conflict::{ConflictsAsked, ConflictsPage};
+    use dynamo_types::wire::control::{Command, Query, Report};
+    use dynamo_types::wire::hint::HintsView;
+    use dynamo_types::wire::node::NodeReport;
+    use dynamo_types::wire::operation::Transfer;
+    use dynamo_types::wire::options::TokenOptions;
+    use dynamo_types::wire::plan::{Objective, Proposal};
+    use dynamo_types::wire::protocol::Protocol;
+    use dynamo_types::wire::repair::{QuarantinePage, RepairStatus, Scope};
+    use dynamo_types::wire::replication::PlanQuery;
+    use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch, ClusterConfig};
+    use dynamo_types::wire::status::Whoami;
+    use dynamo_types::wire::telemetry::{Page, Since};
     use std::collections::BTreeMap;
 
     released! { open enum Query {
@@ -55,7 +55,7 @@ mod control {
 }
 
 mod error {
-    use shared::error::{ErrorCode, Failure};
+    use dynamo_types::error::{ErrorCode, Failure};
     use std::fmt::{Debug, Display};
     use std::hash::Hash;
 
@@ -80,15 +80,15 @@ mod error {
 }
 
 mod node {
-    use serde::Serialize;
-    use serde::de::DeserializeOwned;
-    use shared::token::PartitionId;
-    use shared::wire::node::{
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::node::{
         NodeReport, PeerLink, ProcessUsage, PurgeBlocker, SendQueue, StoreIntegrity, UnrecoveredLoss,
     };
-    use shared::wire::repair::{Comparison, Reaping};
-    use shared::wire::status::{Counters, DrainStatus, Liveness, StoreStatus, Whoami};
-    use shared::wire::vitals::Vitals;
+    use dynamo_types::wire::repair::{Comparison, Reaping};
+    use dynamo_types::wire::status::{Counters, DrainStatus, Liveness, StoreStatus, Whoami};
+    use dynamo_types::wire::vitals::Vitals;
+    use serde::Serialize;
+    use serde::de::DeserializeOwned;
     use std::fmt::Debug;
     use std::net::SocketAddr;
 
@@ -123,27 +123,27 @@ mod node {
 }
 
 mod options {
-    use shared::wire::options::TokenOptions;
+    use dynamo_types::wire::options::TokenOptions;
 
     released! { open struct TokenOptions { denies_flush: bool }}
 }
 
 mod scan {
-    use shared::wire::scan::Scan;
+    use dynamo_types::wire::scan::Scan;
 
     released! { open struct Scan { prefix: Vec<u8> }}
 }
 
 mod settings {
+    use dynamo_types::id::Name;
+    use dynamo_types::level::Durability;
+    use dynamo_types::map::ConflictPolicy;
+    use dynamo_types::wire::background::BackgroundSettings;
+    use dynamo_types::wire::options::Quota;
+    use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch, ClusterConfig};
+    use dynamo_types::wire::types::CollectionLimits;
     use serde::Serialize;
     use serde::de::DeserializeOwned;
-    use shared::id::Name;
-    use shared::level::Durability;
-    use shared::map::ConflictPolicy;
-    use shared::wire::background::BackgroundSettings;
-    use shared::wire::options::Quota;
-    use shared::wire::settings::{BucketConfig, BucketConfigPatch, ClusterConfig};
-    use shared::wire::types::CollectionLimits;
     use std::collections::BTreeSet;
     use std::fmt::Debug;
 
@@ -173,16 +173,18 @@ mod settings {
 }
 
 mod status {
-    use shared::wire::status::{CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus, Whoami};
+    use dynamo_types::wire::status::{
+        CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus, Whoami,
+    };
 
     released! { Whoami: Default }
     const _: fn(CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus) = |_, _, _, _, _| ();
 }
 
 mod types {
+    use dynamo_types::wire::types::CollectionLimits;
     use serde::Serialize;
     use serde::de::DeserializeOwned;
-    use shared::wire::types::CollectionLimits;
     use std::fmt::Debug;
 
     released! { open struct CollectionLimits { entries: Option<u64>, bytes: Option<u64> }}
@@ -190,8 +192,8 @@ mod types {
 }
 
 mod update {
-    use shared::error::ErrorCode;
-    use shared::wire::update::OperationError;
+    use dynamo_types::error::ErrorCode;
+    use dynamo_types::wire::update::OperationError;
 
     released! { impl OperationError {
         fn kind(OperationError) -> ErrorCode;

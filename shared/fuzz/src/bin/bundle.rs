@@ -11,8 +11,8 @@ use dynamo_fuzz::{SEPARATOR, parts};
 use dynamo_node::Config;
 use dynamo_node::fuzz::install::settings;
 use dynamo_transport::{Authority, Clock, Credentials, Identity, Subject, Window, authority};
-use shared::id::{ClusterId, NodeId};
-use shared::text::decode;
+use dynamo_types::id::{ClusterId, NodeId};
+use dynamo_types::text::decode;
 
 libfuzzer_sys::fuzz_target!(init: dynamo_fuzz::write_seeds(seeds), |input: &[u8]| check(input));
 

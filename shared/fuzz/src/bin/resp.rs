@@ -54,6 +54,6 @@ fn seeds() -> Vec<Vec<u8>> {
         r#""\x41\n" 'a\'b'"#,
     ];
     let lines =
-        shared::redis::commands().flat_map(|name| arguments.map(|rest| format!("{name} {rest}\r\n").into()));
+        dynamo_types::redis::commands().flat_map(|name| arguments.map(|rest| format!("{name} {rest}\r\n").into()));
     lines.chain([pack(&["SET", "k", "a\r\nb"]).repeat(2)]).map(|sent| [vec![7], sent].concat()).collect()
 }

@@ -12,16 +12,16 @@ use dynamo_core::time::Timestamp;
 use dynamo_core::version::context::{self, Secret};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use shared::context::Context;
-use shared::token::Token;
-use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::conflict::ConflictNote;
-use shared::wire::control::{Command, Query, QueryResult};
-use shared::wire::frame::{self, FrameDecoder, Kind};
-use shared::wire::look::{Look, LookResult};
-use shared::wire::protocol::{Protocol, decode_first, decode_from, encode_for};
-use shared::wire::rpc::{Request, Response};
-use shared::wire::telemetry::Sample;
+use dynamo_types::context::Context;
+use dynamo_types::token::Token;
+use dynamo_types::wire::admin::{Admin, AdminResult};
+use dynamo_types::wire::conflict::ConflictNote;
+use dynamo_types::wire::control::{Command, Query, QueryResult};
+use dynamo_types::wire::frame::{self, FrameDecoder, Kind};
+use dynamo_types::wire::look::{Look, LookResult};
+use dynamo_types::wire::protocol::{Protocol, decode_first, decode_from, encode_for};
+use dynamo_types::wire::rpc::{Request, Response};
+use dynamo_types::wire::telemetry::Sample;
 
 libfuzzer_sys::fuzz_target!(init: dynamo_fuzz::write_seeds(seeds), |input: &[u8]| check(input));
 

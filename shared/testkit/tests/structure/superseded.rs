@@ -87,7 +87,7 @@ fn protocol_numbers_are_not_compared() {
 
 #[test]
 fn violations_are_detected() {
-    assert_eq!(superseded_in("use shared::wire::admin::{\n    Admin, Done,\n};"), ["Admin"]);
+    assert_eq!(superseded_in("use dynamo_types::wire::admin::{\n    Admin, Done,\n};"), ["Admin"]);
     assert_eq!(superseded_in("let a = findings::Code::Down;"), ["Code"]);
     assert_eq!(superseded_in("send(Command::Configure { a })"), ["Command::Configure"]);
     assert_eq!(

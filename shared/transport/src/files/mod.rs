@@ -10,7 +10,7 @@ use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use shared::text;
+use dynamo_types::text;
 
 #[doc(hidden)]
 pub use self::durable::{Writers, copy, create_directory, replace, write, write_cache};
@@ -24,7 +24,7 @@ pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
 const GROUP_AND_OTHERS: u32 = 0o077;
 const GROUP_READ: u32 = 0o040;
 
-/// Reads a configuration file in any encoding that [`shared::text`] supports. Fails as soon as the size limit
+/// Reads a configuration file in any encoding that [`dynamo_types::text`] supports. Fails as soon as the size limit
 /// is exceeded, because the file may be an endless stream.
 pub fn read_text(path: &Path) -> io::Result<String> {
     read_text_from(File::open(path)?)

@@ -3,9 +3,9 @@
 //!
 //! Errors never quote the input, which may be a private key.
 
+use dynamo_types::text;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use shared::text;
 
 const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";

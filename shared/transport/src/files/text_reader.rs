@@ -1,9 +1,9 @@
-//! The streaming counterpart of [`shared::text`]: strips the byte order mark and converts UTF-16 to UTF-8.
+//! The streaming counterpart of [`dynamo_types::text`]: strips the byte order mark and converts UTF-16 to UTF-8.
 //! Line endings are preserved, because values may contain them.
 
 use std::io::{self, ErrorKind, Read};
 
-use shared::text::{self, Encoding, NotText};
+use dynamo_types::text::{self, Encoding, NotText};
 
 /// The amount of UTF-16 transcoded at a time.
 const CHUNK_BYTES: usize = 16 * 1024;

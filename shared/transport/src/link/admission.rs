@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use dynamo_types::wire::{Plane, Protocol};
 use quinn::crypto::rustls::HandshakeData;
 use rustls::pki_types::CertificateDer;
-use shared::wire::{Plane, Protocol};
 use tokio::sync::mpsc;
 
 use crate::link::closing::{self, Close};

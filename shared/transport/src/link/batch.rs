@@ -1,7 +1,7 @@
 //! A batch of short one-way messages, framed as they are encoded and queued as a unit.
 
 use bytes::Bytes;
-use shared::wire::frame::{self, HEADER_BYTES, Kind};
+use dynamo_types::wire::frame::{self, HEADER_BYTES, Kind};
 
 use crate::link::stream::BATCH_BYTES;
 use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
@@ -82,7 +82,7 @@ impl MessageBatch {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::frame::FrameDecoder;
+    use dynamo_types::wire::frame::FrameDecoder;
 
     use super::*;
 

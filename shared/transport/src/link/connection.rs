@@ -10,8 +10,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
-use shared::wire::frame::Kind;
-use shared::wire::{Plane, Protocol};
+use dynamo_types::wire::frame::Kind;
+use dynamo_types::wire::{Plane, Protocol};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::error::LinkError;

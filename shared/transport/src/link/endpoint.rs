@@ -8,8 +8,8 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use dynamo_types::wire::{Feature, Plane};
 use quinn::{EndpointConfig, Runtime, TokioRuntime};
-use shared::wire::{Feature, Plane};
 use tokio::sync::{Mutex, mpsc};
 
 use crate::error::LinkError;

@@ -4,8 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::wire::Protocol;
-use shared::wire::frame::Kind;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::frame::Kind;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::link::queue::ByteSize;

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::Bytes;
-use shared::wire::frame::{Frame, HEADER_BYTES, Traffic};
+use dynamo_types::wire::frame::{Frame, HEADER_BYTES, Traffic};
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 use tokio::time::Instant;
 

@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use dynamo_types::wire::Plane;
 use foldhash::HashMap;
-use shared::wire::Plane;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::wire::frame::{Frame, Kind, NotAFrame, PAYLOAD_BYTES_MAX, Traffic};
-use shared::wire::{Plane, Protocol};
+use dynamo_types::wire::frame::{Frame, Kind, NotAFrame, PAYLOAD_BYTES_MAX, Traffic};
+use dynamo_types::wire::{Plane, Protocol};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 

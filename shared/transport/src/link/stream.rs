@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
+use dynamo_types::wire::frame::{FrameDecoder, NotAFrame, PAYLOAD_BYTES_MAX};
 use quinn::{ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, WriteError};
-use shared::wire::frame::{FrameDecoder, NotAFrame, PAYLOAD_BYTES_MAX};
 use tokio::time::Instant;
 
 use crate::link::closing::Close;

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use shared::wire::Plane;
+use dynamo_types::wire::Plane;
 
 use crate::pki::identity::Identity;
 

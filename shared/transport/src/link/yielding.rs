@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use shared::wire::rpc::FAR_RTT_US;
+use dynamo_types::wire::rpc::FAR_RTT_US;
 use tokio::time::Instant;
 
 use crate::link::receipts::RECEIPT_BYTES;

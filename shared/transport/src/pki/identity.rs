@@ -11,8 +11,8 @@
 
 use std::fmt::{self, Write};
 
-use shared::id::{ClusterId, Name, NodeId};
-use shared::wire::Plane;
+use dynamo_types::id::{ClusterId, Name, NodeId};
+use dynamo_types::wire::Plane;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 

@@ -48,7 +48,7 @@ pub(crate) fn replacement_steps<'a>(
 
 #[cfg(test)]
 mod tests {
-    use shared::id::{ClusterId, NodeId};
+    use dynamo_types::id::{ClusterId, NodeId};
 
     use super::*;
     use crate::{Authority, Clock, Credentials, Subject, Window};

@@ -7,13 +7,13 @@
 
 use std::sync::Arc;
 
+use dynamo_types::wire::Plane;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::server::NoServerSessionStorage;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
-use shared::wire::Plane;
 
 use crate::pki::credentials::Credentials;
 use crate::pki::server_certificate::ServerCertificate;

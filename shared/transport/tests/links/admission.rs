@@ -13,9 +13,9 @@ use crate::fixture::{
 use dynamo_transport::{
     Authority, By, Clock, Credentials, Distrust, Endpoint, LinkError, Role, Settings, Window,
 };
+use dynamo_types::id::ClusterId;
+use dynamo_types::wire::{Plane, Protocol};
 use quinn::ConnectionError;
-use shared::id::ClusterId;
-use shared::wire::{Plane, Protocol};
 
 const PLANES: [Plane; 4] = Plane::ALL;
 

@@ -10,8 +10,8 @@ use std::time::Duration;
 use crate::fixture::{authority, credentials, deadline, echo, node, node_with, pair, tool};
 use bytes::Bytes;
 use dynamo_transport::{Endpoint, Incoming, LinkError, Responder, Role, Settings};
-use shared::wire::frame::PAYLOAD_BYTES_MAX;
-use shared::wire::{Plane, Protocol};
+use dynamo_types::wire::frame::PAYLOAD_BYTES_MAX;
+use dynamo_types::wire::{Plane, Protocol};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use crate::fixture::{DAY_S, authority, forged, long, now, subject};
 use dynamo_transport::{Authority, Clock, Credentials, CredentialsError, Role, Window};
-use shared::id::{ClusterId, NodeId};
+use dynamo_types::id::{ClusterId, NodeId};
 use tempfile::TempDir;
 
 struct Files {

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Issued, Role, Settings, Subject, Window,
 };
+use dynamo_types::id::{ClusterId, Name, NodeId};
+use dynamo_types::wire::{Plane, Protocol};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use shared::id::{ClusterId, Name, NodeId};
-use shared::wire::{Plane, Protocol};
 use tokio::time::Instant;
 
 pub(crate) const DAY_S: u64 = 24 * 60 * 60;

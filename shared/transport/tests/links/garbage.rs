@@ -6,8 +6,8 @@ use crate::fixture;
 
 use crate::fixture::{assert_echoes, authority, dial_raw, echo, long, node, subject, tool};
 use dynamo_transport::Role;
+use dynamo_types::wire::{Plane, Protocol};
 use quinn::ConnectionError;
-use shared::wire::{Plane, Protocol};
 
 #[tokio::test]
 async fn ignores_random_datagrams() {

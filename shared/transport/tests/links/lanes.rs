@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_transport::{Incoming, Role, Settings, Urgency};
-use shared::wire::Plane;
-use shared::wire::frame::Traffic;
+use dynamo_types::wire::Plane;
+use dynamo_types::wire::frame::Traffic;
 
 use crate::fixture::{authority, eventually, node_with, tool};
 

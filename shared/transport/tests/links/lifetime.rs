@@ -15,7 +15,7 @@ use crate::fixture::{
 };
 use bytes::Bytes;
 use dynamo_transport::{Authority, Clock, Credentials, Endpoint, LinkError, Pool, Role, Settings};
-use shared::wire::Plane;
+use dynamo_types::wire::Plane;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

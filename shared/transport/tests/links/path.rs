@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_transport::{Connection, Endpoint, Role};
-use shared::wire::Plane;
+use dynamo_types::wire::Plane;
 use tokio::net::UdpSocket;
 
 use crate::fixture::{authority, deadline, echo, loopback, node, tool};

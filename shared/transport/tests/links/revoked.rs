@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::fixture::{authority, echo, eventually, node, tool};
 use dynamo_transport::{LinkError, Role};
-use shared::wire::Plane;
+use dynamo_types::wire::Plane;
 
 #[tokio::test]
 async fn revocation_rejects_and_disconnects_the_peer() {

@@ -14,7 +14,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use shared::text::{self, Encoding};
+use dynamo_types::text::{self, Encoding};
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;

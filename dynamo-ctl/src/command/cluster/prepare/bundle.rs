@@ -3,7 +3,7 @@
 use dynamo_client::node_bundle::NodeBundle;
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Identity, Subject, Window, files};
-use shared::wire::cluster::Status;
+use dynamo_types::wire::cluster::Status;
 
 use super::issuer::{Issuer, is_fresh};
 use super::report::Prepared;

@@ -3,7 +3,7 @@
 use dynamo_client::Profile;
 use dynamo_transport::authority::{AuthorityInfo, describe};
 use dynamo_transport::{Authority, files};
-use shared::id::ClusterId;
+use dynamo_types::id::ClusterId;
 
 use super::bundle;
 use super::running::Running;

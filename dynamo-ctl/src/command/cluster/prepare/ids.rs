@@ -1,7 +1,7 @@
 //! Chooses the id of each node. Only a name that is known to be new gets a new one.
 
 use dynamo_client::shell::quoted;
-use shared::wire::cluster::Status;
+use dynamo_types::wire::cluster::Status;
 
 use super::bundle;
 use super::running::Running;

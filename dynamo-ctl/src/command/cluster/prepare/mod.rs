@@ -10,7 +10,7 @@ mod running;
 
 use dynamo_client::Profile;
 use dynamo_transport::Distrust;
-use shared::wire::Plane;
+use dynamo_types::wire::Plane;
 
 use self::admin::AdminFiles;
 use self::bundle::{Bundle, Bundling};

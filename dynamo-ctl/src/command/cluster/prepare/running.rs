@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 
 use dynamo_client::{ClientError, Observer, Settings, Trouble};
 use dynamo_transport::{Authority, By, Clock, Credentials, Distrust, Identity, LinkError, Subject, Window};
+use dynamo_types::id::ClusterId;
+use dynamo_types::wire::cluster::Revoked;
 use futures_util::future::join_all;
-use shared::id::ClusterId;
-use shared::wire::cluster::Revoked;
 
 use crate::app::peer_cache;
 use crate::members::lookup;

@@ -5,8 +5,8 @@ mod difference;
 mod json;
 mod text;
 
-use shared::key::Value;
-use shared::wire::client::{Got, Sibling};
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::{Got, Sibling};
 
 use super::gzip;
 use super::json::Json;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::key::Value;
 use futures_util::{StreamExt, stream};
-use shared::key::Value;
 
 use super::from::Target;
 use super::one::{KeyOutcome, Proposal, Resolver};

@@ -3,8 +3,8 @@
 use std::fs;
 use std::io::Write;
 
-use shared::key::{VALUE_BYTES_MAX, Value};
-use shared::wire::client::{Got, Sibling};
+use dynamo_types::key::{VALUE_BYTES_MAX, Value};
+use dynamo_types::wire::client::{Got, Sibling};
 use tempfile::NamedTempFile;
 use tokio::process::Command;
 
@@ -174,7 +174,7 @@ fn marker_len(line: &str) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use shared::key::Key;
+    use dynamo_types::key::Key;
 
     use super::*;
     use crate::tests::siblings;

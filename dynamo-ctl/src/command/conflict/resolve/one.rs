@@ -1,8 +1,8 @@
 //! Resolves one key: reads it, applies the strategy and writes with the context of the read.
 
 use dynamo_client::{Client, DeleteOptions, GetOptions, Origin, PutOptions};
-use shared::key::Value;
-use shared::wire::client::{Got, Written};
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::{Got, Written};
 
 use super::from::Target;
 use super::save::SaveFile;

@@ -1,6 +1,6 @@
 //! Reports the results of `conflict resolve`.
 
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use super::from::Target;
 use super::one::{KeyOutcome, Merged};

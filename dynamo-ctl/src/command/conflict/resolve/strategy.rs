@@ -1,8 +1,8 @@
 //! Strategies for merging siblings into one value.
 
 use clap::ValueEnum;
-use shared::key::Value;
-use shared::wire::client::{Got, Sibling};
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::{Got, Sibling};
 
 use super::draft::{self, Draft};
 use super::from::Target;

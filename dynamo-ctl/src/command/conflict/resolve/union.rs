@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::shell::quoted;
-use shared::key::Value;
-use shared::wire::client::Sibling;
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::Sibling;
 
 use super::strategy::{Prefer, age};
 use super::warning::{Warning, WarningKind};

@@ -1,6 +1,6 @@
 //! What a resolve does besides merging: deletions that it overrides, expiries that it changes, and doubtful items.
 
-use shared::wire::client::Sibling;
+use dynamo_types::wire::client::Sibling;
 
 use crate::prelude::*;
 use crate::units::finite_expiry;

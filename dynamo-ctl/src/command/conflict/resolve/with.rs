@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::key::{VALUE_BYTES_MAX, Value};
+use dynamo_types::wire::client::{Got, Sibling};
 use serde_json::value::{RawValue, to_raw_value};
-use shared::key::{VALUE_BYTES_MAX, Value};
-use shared::wire::client::{Got, Sibling};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::ChildStdout;
 
@@ -125,8 +125,8 @@ fn encode_input(target: &Target, got: &Got, map: &ClusterMap) -> std::io::Result
 
 #[cfg(test)]
 mod tests {
+    use dynamo_types::key::Key;
     use serde_json::Value as Json;
-    use shared::key::Key;
 
     use super::*;
     use crate::tests::siblings;

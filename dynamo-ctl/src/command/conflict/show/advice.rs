@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use dynamo_client::shell::quoted;
-use shared::wire::client::Sibling;
+use dynamo_types::wire::client::Sibling;
 
 use crate::command::conflict::resolve::strategy::{Prefer, age};
 use crate::command::conflict::resolve::union::Union;

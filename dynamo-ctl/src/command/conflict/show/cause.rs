@@ -1,7 +1,7 @@
 //! Says in sentences why a key has siblings.
 
-use shared::wire::client::Sibling;
-use shared::wire::conflict::Circumstances;
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::conflict::Circumstances;
 
 use super::list;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::wire::client::Sibling;
+use dynamo_types::wire::client::Sibling;
 
 use super::list;
 use crate::command::conflict::excerpt::{common_prefix, excerpt};

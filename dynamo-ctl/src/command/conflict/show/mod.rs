@@ -6,9 +6,9 @@ mod differences;
 
 use dynamo_client::shell::quoted;
 use dynamo_client::types::DataType;
-use shared::key::Value;
-use shared::wire::client::{ClockEntry, Got, Sibling};
-use shared::wire::conflict::Cause;
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::{ClockEntry, Got, Sibling};
+use dynamo_types::wire::conflict::Cause;
 
 use super::columns::{COLUMN_MIN, Columns};
 use super::excerpt::common_prefix;

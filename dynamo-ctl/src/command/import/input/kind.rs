@@ -122,7 +122,7 @@ fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout
     let is_whole = (start.len() as u64) < SAMPLE_BYTES;
     let end = if is_whole { None } else { start.iter().rposition(|byte| *byte == b'\n') };
     let lines = start.get(..end.unwrap_or(start.len())).unwrap_or_default();
-    shared::text::decode(lines).map_err(|error| error.to_string())?;
+    dynamo_types::text::decode(lines).map_err(|error| error.to_string())?;
     Layout::of(lines, &wanted.columns, separators)
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING, Collection};
+use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING, Collection};
 
 use super::fit::misfit;
 use super::target::Target;

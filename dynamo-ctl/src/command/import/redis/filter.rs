@@ -1,6 +1,6 @@
 //! Selects keys by Redis glob patterns.
 
-use shared::redis::matches;
+use dynamo_types::redis::matches;
 
 use crate::prelude::*;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::wire::client::Sibling;
 use serde::{Deserialize, Serialize};
-use shared::wire::client::Sibling;
 
 /// Deadlines share a band if their distances from the origin agree in this many leading bits, which is within 2%.
 const BAND_BITS: u32 = 7;
@@ -58,10 +58,10 @@ impl Fingerprint {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_types::map::ConflictPolicy;
+    use dynamo_types::wire::client::ClockEntry;
+    use dynamo_types::wire::conflict::Circumstances;
     use proptest::prelude::*;
-    use shared::map::ConflictPolicy;
-    use shared::wire::client::ClockEntry;
-    use shared::wire::conflict::Circumstances;
 
     use super::*;
 

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::{Client, ClientError, GetOptions, PutOptions};
+use dynamo_types::wire::clients::{Credential, Port};
+use dynamo_types::wire::scan::RecordScan;
 use serde::Deserialize;
-use shared::wire::clients::{Credential, Port};
-use shared::wire::scan::RecordScan;
 
 use super::SKEW_MAX_MS;
 use super::fingerprint::Fingerprint;

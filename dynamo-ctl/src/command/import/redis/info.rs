@@ -175,7 +175,7 @@ impl ServerInfo {
             let Some(name) = field.strip_prefix("cmdstat_").and_then(|name| name.split('|').next()) else {
                 continue;
             };
-            if !shared::redis::commands().chain(ADMINISTRATIVE.split(' ')).any(|known| known == name) {
+            if !dynamo_types::redis::commands().chain(ADMINISTRATIVE.split(' ')).any(|known| known == name) {
                 let total = calls.entry(name).or_default();
                 *total = total.saturating_add(self.number(field, "calls"));
             }

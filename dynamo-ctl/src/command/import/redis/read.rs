@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING, Collection};
+use dynamo_types::wire::update::OperationError;
 use redis::{Pipeline, Value as Reply};
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING, Collection};
-use shared::wire::update::OperationError;
 
 use super::info::Clock;
 use super::session::Session;

@@ -1,9 +1,9 @@
 //! Pairs each database of the source with its bucket, and creates the buckets that are missing.
 
 use dynamo_client::Client;
-use shared::map::ConflictPolicy;
-use shared::wire::admin::BucketExpects;
-use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use super::info::ServerInfo;
 use crate::cluster::buckets::unknown_bucket;
@@ -91,7 +91,7 @@ pub(super) async fn describe(members: &Members, client: &Client, targets: &mut [
                 return Err(Problem::refused(error).with_hint("run the command again").into());
             }
             None if target.is_read
-                && target.bucket.name != shared::redis::default_bucket(target.database) =>
+                && target.bucket.name != dynamo_types::redis::default_bucket(target.database) =>
             {
                 return Err(unknown_bucket(&map, &target.bucket.name).into());
             }

@@ -1,7 +1,7 @@
 //! Copies, compares or deletes one page of keys.
 
 use dynamo_client::Client;
-use shared::wire::update::Contents;
+use dynamo_types::wire::update::Contents;
 
 use super::DEADLINE_TOLERANCE_MS;
 use super::fill::Fill;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::key::Value;
+use dynamo_types::wire::repair::{Quarantined, QuarantinedValue};
+use dynamo_types::wire::types::Collection;
 use futures_util::future::join_all;
-use shared::key::Value;
-use shared::wire::repair::{Quarantined, QuarantinedValue};
-use shared::wire::types::Collection;
 
 use crate::cluster::partial::partial_failure;
 use crate::command::repair::quarantine::selection::{RecordFilter, Selection};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Precondition};
 use dynamo_client::types::{Collection, Contents};
 use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::map::ConflictPolicy;
-use shared::wire::client::Got;
-use shared::wire::settings::BucketConfig;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::settings::BucketConfig;
 
 use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey, RestorableValue};

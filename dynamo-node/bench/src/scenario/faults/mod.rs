@@ -15,8 +15,8 @@ mod requests;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use dynamo_types::quantity;
 use futures_util::future::join_all;
-use shared::quantity;
 use tokio::time::Instant;
 
 use self::bursts::Burst;

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use dynamo_client::types::ConvergentOptions;
 use dynamo_client::{Client, Conditional, ConditionalOptions, GetOptions, PutOptions};
-use shared::key::{Key, Value};
-use shared::wire::update::Operation;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::update::Operation;
 
 use crate::BoxError;
 use crate::data::Values;

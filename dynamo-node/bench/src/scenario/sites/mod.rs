@@ -6,8 +6,8 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use clap::Args;
+use dynamo_types::quantity;
 use futures_util::future::join_all;
-use shared::quantity;
 use tokio::time::{Instant, sleep};
 
 use self::requests::{CLASSES, Clients, INTERFACES};

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::key::{Key, Value};
+use dynamo_types::key::{Key, Value};
 
 use crate::BoxError;
 use crate::data::Values;

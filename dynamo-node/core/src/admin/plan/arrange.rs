@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::balance::{Input, Measure, Node, balance};
-use shared::id::{Name, NodeId};
-use shared::token::PartitionId;
-use shared::wire::balance::Assignment;
+use dynamo_types::balance::{Input, Measure, Node, balance};
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::balance::Assignment;
 
 use super::draft::{Draft, Step};
 use super::input::PlannerInput;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::{Name, NodeId};
-use shared::token::PartitionId;
-use shared::wire::plan::Blocker;
-use shared::wire::status::Liveness;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::plan::Blocker;
+use dynamo_types::wire::status::Liveness;
 
 use super::draft::Draft;
 use super::estimate::Movement;

@@ -1,11 +1,11 @@
 //! Validates changes before they are staged. Earlier changes are only checked for whether they still apply.
 
-use shared::error::Failure;
-use shared::id::Name;
-use shared::quorum::Quorum;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::status::Liveness;
 
 use super::arrange::assigned_lists;
 use super::draft::Draft;

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::plan::Change;
 use serde::Serialize;
-use shared::id::{Name, NodeId};
-use shared::quorum::Quorum;
-use shared::wire::plan::Change;
 
 use super::input::{PlannerInput, WaitingNode};
 use super::rejection::{REMOVAL_HELP, Rejection};

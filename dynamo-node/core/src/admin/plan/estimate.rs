@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::plan::{Move, Pair, Share};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::plan::{Move, Pair, Share};
 
 use super::draft::Draft;
 use super::input::PlannerInput;

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
-use shared::map::Bucket;
-use shared::quorum::Quorum;
-use shared::wire::balance::{PartitionLoad, Reassignment};
-use shared::wire::cluster::TransferLimits;
-use shared::wire::status::Liveness;
+use dynamo_types::id::{BucketId, ClusterId, Name, NodeId, OperationId};
+use dynamo_types::map::Bucket;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::balance::{PartitionLoad, Reassignment};
+use dynamo_types::wire::cluster::TransferLimits;
+use dynamo_types::wire::status::Liveness;
 
 use crate::interface::load::Load;
 use crate::interface::message::Integrity;

@@ -31,11 +31,11 @@ pub(crate) use takeover::indispensable;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::error::Failure;
-use shared::id::{NodeId, PlanId};
-use shared::wire::plan::{Change, Plan};
-use shared::wire::protocol::encode_oldest;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, PlanId};
+use dynamo_types::wire::plan::{Change, Plan};
+use dynamo_types::wire::protocol::encode_oldest;
+use dynamo_types::wire::replication::PlanQuery;
 
 use crate::metadata::Member;
 use crate::ring::Ring;

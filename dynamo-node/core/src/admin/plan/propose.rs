@@ -3,8 +3,8 @@
 //! Each list is complete, including what is already staged. Suggestions that lead to the same ring are
 //! deduplicated. `dynamo-ctl` adds one by measured load, which needs the reports of all nodes.
 
-use shared::error::Failure;
-use shared::wire::plan::{Change, Objective, Plan, Proposal};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::plan::{Change, Objective, Plan, Proposal};
 
 use super::draft::Draft;
 use super::input::PlannerInput;

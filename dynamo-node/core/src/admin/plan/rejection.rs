@@ -2,7 +2,7 @@
 //!
 //! Releases of `dynamo-ctl` before 0.4 split off the hint at `: nothing was staged; `, so that text must not change.
 
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 /// Explains leave, replace and remove. Appended to errors that may come from confusing them.
 pub(super) const REMOVAL_HELP: &str = "(leave: decommission a live node after streaming its data; replace: give a dead node's \

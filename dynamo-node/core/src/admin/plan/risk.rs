@@ -1,10 +1,10 @@
-//! Applies [`shared::risk`] to the planner's view of the cluster.
+//! Applies [`dynamo_types::risk`] to the planner's view of the cluster.
 
 use std::collections::BTreeSet;
 
-use shared::id::NodeId;
-use shared::risk::{self, Holder, Standing};
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::risk::{self, Holder, Standing};
+use dynamo_types::wire::status::Liveness;
 
 use super::input::PlannerInput;
 use crate::interface::message::Integrity;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::{Name, NodeId};
+use dynamo_types::id::{Name, NodeId};
 
 use super::draft::{Draft, Step};
 use super::estimate::Movement;

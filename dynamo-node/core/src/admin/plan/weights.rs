@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{Name, NodeId};
-use shared::wire::plan::Change;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::plan::Change;
 
 use super::draft::{Draft, WEIGHT_MAX};
 use super::input::PlannerInput;

@@ -12,11 +12,11 @@ pub(crate) mod witness;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::admin::Done;
-use shared::wire::control::Command;
-use shared::wire::plan::Author;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Author;
 
 use super::{command, upgrade};
 use crate::context::Context;

@@ -1,8 +1,8 @@
 //! Reports the outcome of each command: to its administrator if that is known in time, and otherwise to the audit log.
 
-use shared::error::Failure;
-use shared::wire::admin::Done;
-use shared::wire::control::Command;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::Done;
+use dynamo_types::wire::control::Command;
 
 use super::request::{RecentVersions, Request, no_majority};
 use crate::context::Context;

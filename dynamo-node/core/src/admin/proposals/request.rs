@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::admin::{Commit, Done};
-use shared::wire::control::Command;
-use shared::wire::plan::Author;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::{Commit, Done};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Author;
 
 use crate::admin::command;
 use crate::ids::CallId;

@@ -1,6 +1,6 @@
 //! Notes the outcome of other nodes' commands for the audit log, if those nodes cannot.
 
-use shared::id::{Boot, NodeId};
+use dynamo_types::id::{Boot, NodeId};
 
 use crate::context::Context;
 use crate::interface::effect::Notice;

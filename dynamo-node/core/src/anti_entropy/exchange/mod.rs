@@ -9,9 +9,9 @@ mod stream;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use shared::id::{BucketId, NodeId};
-use shared::token::PartitionId;
-use shared::wire::repair::Comparison;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::repair::Comparison;
 
 use super::descent::{Descent, DescentStep, Width, children};
 use crate::context::Context;

@@ -1,7 +1,7 @@
 //! What an exchange begins with: its subject and its timeouts.
 
-use shared::id::{BucketId, NodeId};
-use shared::token::PartitionId;
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::token::PartitionId;
 
 use crate::interface::exchange::{ExchangeRequest, Purpose};
 

@@ -5,7 +5,7 @@
 mod map;
 mod set;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 pub use map::SmallMap;
 pub use set::SmallSet;
@@ -18,8 +18,8 @@ pub(crate) type NodeMap<V> = SmallMap<NodeId, V, 3>;
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
+    use dynamo_types::wire::protocol::{decode_plain, encode_plain};
     use proptest::prelude::*;
-    use shared::wire::protocol::{decode_plain, encode_plain};
 
     use super::*;
 

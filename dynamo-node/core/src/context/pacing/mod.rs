@@ -10,7 +10,7 @@ mod latencies;
 
 use std::collections::VecDeque;
 
-use shared::wire::background::BackgroundSettings;
+use dynamo_types::wire::background::BackgroundSettings;
 
 use crate::interface::effect::{Effect, Effects};
 use crate::store::{StoreOp, StoreQuery, Ticket};

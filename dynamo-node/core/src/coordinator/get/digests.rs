@@ -3,7 +3,7 @@
 //! One replica, the *source*, supplies the value, and far ones send only its hash. A digest counts once the get has a record with
 //! that hash. If the source has another record, fails or is late, the value is fetched from a replica that sent the digest.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{Get, ReadResponse};
 use crate::context::Context;

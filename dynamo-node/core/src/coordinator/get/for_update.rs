@@ -1,7 +1,7 @@
 //! The read that precedes a convergent update. It answers no client, and the write that follows is its read repair.
 
-use shared::error::Failure;
-use shared::wire::trace::TraceEvent;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::trace::TraceEvent;
 
 use super::super::settings::Settings;
 use super::super::{RequestParams, Step};

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::super::hedging::Hedging;
 use super::Get;

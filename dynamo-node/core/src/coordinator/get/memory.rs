@@ -1,6 +1,6 @@
 //! Handles replicas that have no memory for a large record.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{Get, PLACEMENT_RETRY_MS, Step};
 use crate::context::Context;

@@ -10,10 +10,10 @@ mod responses;
 
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::client;
-use shared::wire::rpc::Answer;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::client;
+use dynamo_types::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use self::digests::Digests;

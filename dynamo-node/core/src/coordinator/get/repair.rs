@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::level::Durability;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
 
 use super::Get;
 use crate::context::Context;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::super::trace::TracedRead;
 use super::Get;

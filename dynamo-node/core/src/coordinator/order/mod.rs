@@ -16,9 +16,9 @@ mod route;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use shared::error::Failure;
-use shared::id::{NodeId, RequestId};
-use shared::token::PartitionId;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::token::PartitionId;
 
 use self::claim::{Grants, handover_ms};
 pub(super) use self::puts::row_of_put;

@@ -1,7 +1,7 @@
 //! Brings a put to its key's coordinator, and keeps the turn from its first round to the end of its second.
 
-use shared::id::RequestId;
-use shared::wire::rpc::{Request, Stamping};
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::rpc::{Request, Stamping};
 
 use super::queue::{Kept, Kind, Write};
 use super::route::{Route, has_majority, route};

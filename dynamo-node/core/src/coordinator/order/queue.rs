@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use shared::id::RequestId;
-use shared::wire::rpc::Request;
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::rpc::Request;
 
 use super::claim::handover_ms;
 use crate::context::{Caller, Context};

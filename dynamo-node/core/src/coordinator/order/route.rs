@@ -1,10 +1,10 @@
 //! Chooses a key's coordinator. All nodes prefer the same one, which avoids handovers and duelling proposers.
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::rpc::{Request, Verb};
-use shared::wire::update::Convergent;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::rpc::{Request, Verb};
+use dynamo_types::wire::update::Convergent;
 
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::is_abandoned;

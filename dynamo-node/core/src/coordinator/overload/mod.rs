@@ -14,9 +14,9 @@ mod window;
 
 use std::collections::BTreeMap;
 
-use shared::error::Failure;
-use shared::wire::frame::Traffic;
-use shared::wire::rpc::{Request, Stamping, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::frame::Traffic;
+use dynamo_types::wire::rpc::{Request, Stamping, Verb};
 
 use self::limiter::Limiter;
 use self::queue::{Applicant, Class, Queue};

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use shared::wire::rpc::Request;
+use dynamo_types::wire::rpc::Request;
 
 use crate::context::Context;
 use crate::coordinator::deadline::deadline_of;

@@ -1,8 +1,8 @@
 //! Decides when a put ends, and responds to its caller.
 
-use shared::error::Failure;
-use shared::wire::client::Written;
-use shared::wire::rpc::{Answer, Stamping};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::client::Written;
+use dynamo_types::wire::rpc::{Answer, Stamping};
 
 use super::super::Step;
 use super::super::intake::bounds;

@@ -1,9 +1,9 @@
 //! The write of a batch of convergent updates. It answers no client, and needs no second round: the read that precedes it
 //! orders it after earlier writes.
 
-use shared::error::Failure;
-use shared::wire::trace::TraceEvent;
-use shared::wire::update::Update;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::trace::TraceEvent;
+use dynamo_types::wire::update::Update;
 
 use super::super::settings::Settings;
 use super::super::spread::Spread;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{Phase, Put, Replication};
 use crate::context::Context;

@@ -10,13 +10,13 @@ mod phase;
 
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::{NodeId, RequestId};
-use shared::level::Durability;
-use shared::token::PartitionId;
-use shared::wire::Feature;
-use shared::wire::client;
-use shared::wire::rpc::Stamping;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::Feature;
+use dynamo_types::wire::client;
+use dynamo_types::wire::rpc::Stamping;
 use smallvec::SmallVec;
 
 pub(super) use self::phase::Ending;
@@ -87,7 +87,7 @@ impl Put {
         let overrides =
             Overrides { w: request.w, strict: request.strict, durability: request.durability, r: None };
         let settings = Settings::of(state, request.bucket, overrides)?;
-        let value_bytes = request.value.as_ref().map_or(0, shared::key::Value::len);
+        let value_bytes = request.value.as_ref().map_or(0, dynamo_types::key::Value::len);
         check_length(value_bytes, settings.value_bytes_max)?;
         let row = Row::new(request.bucket, request.key.clone());
         let list = view.preference_list(&row);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::error::Failure;
+use dynamo_types::error::Failure;
 
 use super::super::ranking::FirstRound;
 use super::super::resend::ResendTimer;

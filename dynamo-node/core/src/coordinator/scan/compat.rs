@@ -1,12 +1,12 @@
 //! Scanning an owner before protocol 3, by forwarding it the `Keys` request that every release serves from its own store.
 
-use shared::error::Failure;
-use shared::id::{NodeId, RequestId};
-use shared::token::{PartitionId, Token};
-use shared::wire::client::{KEYS_PAGE_MAX, Keys};
-use shared::wire::rpc::{Answer, Request, Response, Verb};
-use shared::wire::scan::Scan;
-use shared::wire::{Feature, Protocol};
+use dynamo_types::error::Failure;
+use dynamo_types::id::{NodeId, RequestId};
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::client::{KEYS_PAGE_MAX, Keys};
+use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::wire::scan::Scan;
+use dynamo_types::wire::{Feature, Protocol};
 
 use super::page::RequestKind;
 use super::round::Reply;

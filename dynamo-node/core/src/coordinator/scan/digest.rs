@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::token::{PartitionId, leaf_ends, leaf_of};
-use shared::wire::scan::{Digest, LeafDigests};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, leaf_ends, leaf_of};
+use dynamo_types::wire::scan::{Digest, LeafDigests};
 
 use super::merge::{Merged, status};
 use super::round::{Reply, Round};

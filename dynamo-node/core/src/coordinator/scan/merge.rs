@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
 use smallvec::SmallVec;
 
 use super::round::{Reply, Round};

@@ -11,12 +11,12 @@ mod round;
 
 use std::collections::BTreeSet;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::token::{PartitionId, Token};
-use shared::wire::client::KEYS_PAGE_MAX;
-use shared::wire::rpc::{Answer, Verb};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::client::KEYS_PAGE_MAX;
+use dynamo_types::wire::rpc::{Answer, Verb};
 
 use super::reading::{Reader, get_response};
 use super::settings::{Overrides, Settings};

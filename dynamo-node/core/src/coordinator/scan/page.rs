@@ -3,16 +3,16 @@
 use std::collections::VecDeque;
 use std::mem::take;
 
-use shared::error::Failure;
-use shared::id::BucketId;
-use shared::key::{Key, Value};
-use shared::token::{PartitionId, Partitions, Token};
-use shared::wire::client::{Got, KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
-use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{
+use dynamo_types::error::Failure;
+use dynamo_types::id::BucketId;
+use dynamo_types::key::{Key, Value};
+use dynamo_types::token::{PartitionId, Partitions, Token};
+use dynamo_types::wire::client::{Got, KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
+use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::{
     Digest, DigestPage, LeafDigests, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord,
 };
-use shared::wire::{Feature, Protocol};
+use dynamo_types::wire::{Feature, Protocol};
 
 use crate::interface::message::ScanDetail;
 use crate::record::row::Row;

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
-use shared::wire::rpc::Response;
-use shared::wire::scan::Scan;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::rpc::Response;
+use dynamo_types::wire::scan::Scan;
 
 use super::compat::{self, LegacyRead};
 use super::page::Page;

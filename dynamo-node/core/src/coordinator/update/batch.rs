@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::level::Durability;
-use shared::map::ConflictPolicy;
-use shared::wire::client::Written;
-use shared::wire::rpc::{Answer, Stamping};
-use shared::wire::update::{Contents, Update, Version};
+use dynamo_types::error::Failure;
+use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Written;
+use dynamo_types::wire::rpc::{Answer, Stamping};
+use dynamo_types::wire::update::{Contents, Update, Version};
 
 use super::poll::Findings;
 use super::waiter::{Evaluated, Task, Waiter};
@@ -215,7 +215,7 @@ impl<'a> Draft<'a> {
         self.is_changed = true;
     }
 
-    fn context(&self) -> Option<shared::context::Context> {
+    fn context(&self) -> Option<dynamo_types::context::Context> {
         context::seal(&self.view.metadata.secret, self.row.token(), self.record.past()).ok()
     }
 }

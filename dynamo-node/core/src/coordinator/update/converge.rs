@@ -4,10 +4,10 @@
 
 use std::collections::VecDeque;
 
-use shared::error::Failure;
-use shared::wire::conditional::{RoundPhase, RoundStep};
-use shared::wire::rpc::Answer;
-use shared::wire::update::{Update, Updated};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
+use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::update::{Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace};

@@ -4,9 +4,9 @@
 
 use std::collections::VecDeque;
 
-use shared::error::{Failure, Outcome};
-use shared::id::NodeId;
-use shared::wire::rpc::{Answer, Request, Response};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::rpc::{Answer, Request, Response};
 
 use super::{convergent, unavailable, unknown, value_bytes};
 use crate::context::busy::Busy;

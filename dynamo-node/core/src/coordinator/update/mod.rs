@@ -23,11 +23,11 @@ mod waiter;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::rpc::{Request, Verb};
-use shared::wire::update::Convergent;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::rpc::{Request, Verb};
+use dynamo_types::wire::update::Convergent;
 
 use super::deadline::{deadline_of, is_late};
 use super::duplicates::{Arrival, Duplicates};
@@ -130,7 +130,7 @@ pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
 pub(super) fn value_bytes(verb: &Verb) -> usize {
     match verb {
         Verb::Update(update) | Verb::TraceUpdate(update) => update.value_bytes(),
-        verb => put_of(verb).and_then(|put| put.value.as_ref()).map_or(0, shared::key::Value::len),
+        verb => put_of(verb).and_then(|put| put.value.as_ref()).map_or(0, dynamo_types::key::Value::len),
     }
 }
 

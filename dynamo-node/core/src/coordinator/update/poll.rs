@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::conditional::{RoundPhase, RoundStep};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use smallvec::SmallVec;
 
 use super::trace;

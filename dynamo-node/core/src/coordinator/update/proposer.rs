@@ -5,9 +5,9 @@
 
 use std::collections::VecDeque;
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::conditional::{RoundPhase, RoundStep};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};

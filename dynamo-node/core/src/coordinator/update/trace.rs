@@ -1,11 +1,11 @@
 //! Records the rounds of traced requests.
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::level::Durability;
-use shared::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
-use shared::wire::rpc::Answer;
-use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::level::Durability;
+use dynamo_types::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
+use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
 use super::waiter::{Task, Waiter};
 use crate::context::Context;

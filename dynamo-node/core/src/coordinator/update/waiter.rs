@@ -1,12 +1,12 @@
 //! One request at its coordinator, from its checks to its response.
 
-use shared::error::{Failure, Outcome};
-use shared::id::RequestId;
-use shared::wire::client::Get;
-use shared::wire::conditional::RoundEvent;
-use shared::wire::rpc::{Answer, Request, Stamping, Verb};
-use shared::wire::trace::Traced;
-use shared::wire::update::{Operation, Update};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::client::Get;
+use dynamo_types::wire::conditional::RoundEvent;
+use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::trace::Traced;
+use dynamo_types::wire::update::{Operation, Update};
 
 use super::{convergent, trace};
 use crate::context::{Caller, Context};
@@ -100,7 +100,7 @@ impl Waiter {
             }
             Verb::Put(put) | Verb::Trace(Traced::Put(put)) => {
                 check_length(
-                    put.value.as_ref().map_or(0, shared::key::Value::len),
+                    put.value.as_ref().map_or(0, dynamo_types::key::Value::len),
                     settings.value_bytes_max,
                 )?;
                 let write = write_of(cx, view, row, view.placed(row).readers(), identity, &put, settings)?;
@@ -228,9 +228,12 @@ impl Waiter {
         let bytes = match (&self.task, &evaluated.result) {
             (Task::Put(write), _) => write.content.value_bytes(),
             (Task::Update(update), _) => update.value_bytes(),
-            (_, Ok(Answer::Got(got))) => {
-                got.siblings.iter().flat_map(|sibling| &sibling.value).map(shared::key::Value::len).sum()
-            }
+            (_, Ok(Answer::Got(got))) => got
+                .siblings
+                .iter()
+                .flat_map(|sibling| &sibling.value)
+                .map(dynamo_types::key::Value::len)
+                .sum(),
             _ => 0,
         };
         self.stopwatch.answered(cx, row, bytes, evaluated.result.as_ref());

@@ -12,15 +12,15 @@ mod vote;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use dynamo_types::error::Failure;
+use dynamo_types::id::{Boot, Name, NodeId};
+use dynamo_types::level::Durability;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::protocol::{InfoSince, MessageSince, Protocol};
+use dynamo_types::wire::rpc::{Request, Response};
+use dynamo_types::wire::vitals::Machine;
 use serde::{Deserialize, Serialize};
-use shared::error::Failure;
-use shared::id::{Boot, Name, NodeId};
-use shared::level::Durability;
-use shared::token::PartitionId;
-use shared::wire::cluster::Program;
-use shared::wire::protocol::{InfoSince, MessageSince, Protocol};
-use shared::wire::rpc::{Request, Response};
-use shared::wire::vitals::Machine;
 
 use crate::ids::OpId;
 use crate::interface::load::Load;

@@ -1,8 +1,8 @@
 //! The messages between the coordinator of a scan and the other members (rule P16).
 
+use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::protocol::{DemandSince, MessageSince};
 use serde::{Deserialize, Serialize};
-use shared::token::{PartitionId, Token};
-use shared::wire::protocol::{DemandSince, MessageSince};
 
 use super::ReadValidity;
 use crate::ids::OpId;

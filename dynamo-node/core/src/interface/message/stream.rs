@@ -1,7 +1,7 @@
 //! The messages by which a node streams records from a peer (rule P15).
 
+use dynamo_types::token::PartitionId;
 use serde::{Deserialize, Serialize};
-use shared::token::PartitionId;
 
 use crate::ids::OpId;
 use crate::store::{PageRead, RecordPage};

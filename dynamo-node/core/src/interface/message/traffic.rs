@@ -1,7 +1,7 @@
 //! How messages share a link: their priorities, their expiry, and the backlog that the runtime reports.
 
-use shared::wire::frame::{SHORT_PAYLOAD_BYTES_MAX, Traffic};
-use shared::wire::rpc::Verb;
+use dynamo_types::wire::frame::{SHORT_PAYLOAD_BYTES_MAX, Traffic};
+use dynamo_types::wire::rpc::Verb;
 
 use super::{AntiEntropyMessage, Body, Held, Replicate, ReplicateEncoded};
 

@@ -1,8 +1,8 @@
 //! The messages by which coordinators take turns (rule P19).
 
+use dynamo_types::id::RequestId;
+use dynamo_types::token::Token;
 use serde::{Deserialize, Serialize};
-use shared::id::RequestId;
-use shared::token::Token;
 
 use crate::record::row::Row;
 

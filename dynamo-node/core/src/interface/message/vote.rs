@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use dynamo_types::error::Failure;
 use serde::{Deserialize, Serialize};
-use shared::error::Failure;
 
 use crate::ids::OpId;
 use crate::record::row::Row;

@@ -4,8 +4,8 @@ mod steps;
 
 use std::collections::BTreeMap;
 
-use shared::token::PartitionId;
-use shared::wire::control::Query;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::control::Query;
 
 use crate::collections::in_flight::InFlight;
 use crate::config::Config;

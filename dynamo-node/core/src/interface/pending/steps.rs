@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use crate::ids::{CallId, OpId};
 use crate::interface::exchange::ExchangeResult;

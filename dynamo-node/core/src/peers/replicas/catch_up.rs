@@ -2,8 +2,8 @@
 //!
 //! A replica has caught up once it has repaired from enough other owners, and no reachable member holds hints for it.
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::evidence::Coverage;
 use super::{Event, ReplicaState, Replicas};

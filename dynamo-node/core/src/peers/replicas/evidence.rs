@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use crate::metadata::ClusterState;
 use crate::time::Instant;

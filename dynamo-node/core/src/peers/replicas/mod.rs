@@ -11,8 +11,8 @@ mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use self::catch_up::Rebuild;
 use self::evidence::{Evidence, Subject};

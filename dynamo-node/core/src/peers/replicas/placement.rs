@@ -1,7 +1,7 @@
 //! Raises the events that follow from a start and from a new metadata version.
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 
 use super::evidence::{Evidence, Subject};
 use super::{Event, PeerReports, Rebuild, ReplicaState, Replicas};
@@ -139,10 +139,10 @@ fn is_unregistered(state: &ClusterState, me: NodeId, storage_id: Option<u64>) ->
 mod tests {
     use std::collections::BTreeMap;
 
-    use shared::id::ClusterId;
-    use shared::level::Durability;
-    use shared::quorum::Quorum;
-    use shared::token::Partitions;
+    use dynamo_types::id::ClusterId;
+    use dynamo_types::level::Durability;
+    use dynamo_types::quorum::Quorum;
+    use dynamo_types::token::Partitions;
 
     use super::*;
     use crate::metadata::{InitialState, Member, Status};

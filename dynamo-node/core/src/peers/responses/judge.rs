@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::{Name, NodeId};
+use dynamo_types::id::{Name, NodeId};
 
 use super::lateness::{Delay, late_after_ms};
 use super::{Record, Responses};

@@ -1,6 +1,6 @@
 //! Turns the time for which a node is late into a verdict that comes quickly and does not flap.
 
-use shared::wire::node::Outlier;
+use dynamo_types::wire::node::Outlier;
 
 use crate::time::Instant;
 

@@ -15,8 +15,8 @@ mod reports;
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::node::Outlier;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::Outlier;
 
 pub(super) use self::judge::Subject;
 use self::lateness::{Lateness, late_after_ms};

@@ -3,7 +3,7 @@
 //! A node with little bandwidth looks healthy over an idle link. A peer that kept forwarding to it would wait for its
 //! other links, and take partitions back from the owners that everyone else uses.
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::{Responses, Subject};
 use crate::interface::message::OutlierReport;

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
-use shared::id::RequestId;
-use shared::map::ConflictPolicy;
 
 use crate::record::*;
 use crate::version::Actor;

@@ -4,12 +4,12 @@ mod history;
 
 use std::collections::BTreeSet;
 
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::conflict::Cause;
+use dynamo_types::wire::protocol::decode_plain;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
-use shared::id::RequestId;
-use shared::wire::conflict::Cause;
-use shared::wire::protocol::decode_plain;
 
 use super::mint::EXPIRED_SIBLINGS_FACTOR;
 use super::*;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use shared::id::RequestId;
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::wire::conflict::Circumstances;
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::Contents;
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::Contents;
 
 use super::super::{Content, Losses, Record, Sibling};
 use super::{Entry, Item, Ttl, Typed};

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::map::ConflictPolicy;
-use shared::token::Token;
-use shared::wire::client::ClockEntry;
-use shared::wire::types::DataType;
-use shared::wire::update::{Contents, Operation, Update, Updated, Version};
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::Token;
+use dynamo_types::wire::client::ClockEntry;
+use dynamo_types::wire::types::DataType;
+use dynamo_types::wire::update::{Contents, Operation, Update, Updated, Version};
 
 use super::super::{Content, Losses, Record};
 use super::Author;

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shared::key::Value;
+use dynamo_types::key::Value;
 
 use super::super::{Content, Record};
 use crate::time::Timestamp;

@@ -1,10 +1,10 @@
 //! Property tests of typed records over random histories.
 
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::{Contents, Expiry, Operation, TtlCondition};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use shared::wire::types::Collection;
-use shared::wire::update::{Contents, Expiry, Operation, TtlCondition};
 
 use super::tests::{ENVIRONMENT, Replica};
 use super::*;

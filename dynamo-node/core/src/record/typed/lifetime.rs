@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dynamo_types::key::Value;
 use serde::{Deserialize, Serialize};
-use shared::key::Value;
 
 use super::super::{Content, Record};
 use super::{Entry, Item};

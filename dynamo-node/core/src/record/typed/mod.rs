@@ -25,10 +25,10 @@ mod value;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use dynamo_types::key::Value;
+use dynamo_types::wire::protocol::DemandSince;
+use dynamo_types::wire::types::DataType;
 use serde::{Deserialize, Serialize};
-use shared::key::Value;
-use shared::wire::protocol::DemandSince;
-use shared::wire::types::DataType;
 
 use super::Record;
 use crate::time::Timestamp;

@@ -1,7 +1,7 @@
 //! Two sites update one key without seeing each other (rule P21).
 
-use shared::wire::update::Operation::{self, Increment};
-use shared::wire::update::{Expiry, SetCondition, TtlCondition};
+use dynamo_types::wire::update::Operation::{self, Increment};
+use dynamo_types::wire::update::{Expiry, SetCondition, TtlCondition};
 
 use super::tests::Replica;
 use crate::time::Timestamp;

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
+use dynamo_types::wire::update::{Contents, Operation, Precondition, SetCondition, Update};
 use serde::{Deserialize, Serialize};
-use shared::wire::update::{Contents, Operation, Precondition, SetCondition, Update};
 
 use super::super::{Losses, Record};
 use super::{Author, Item, Typed};

@@ -1,12 +1,12 @@
 //! Scripted histories of typed records.
 
-use shared::id::{BucketId, RequestId};
-use shared::key::Key;
-use shared::map::ConflictPolicy;
-use shared::token::Token;
-use shared::wire::conflict::Circumstances;
-use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collection};
-use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, TtlCondition, Update};
+use dynamo_types::id::{BucketId, RequestId};
+use dynamo_types::key::Key;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::token::Token;
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collection};
+use dynamo_types::wire::update::{Contents, Expiry, Operation, OperationError, Output, TtlCondition, Update};
 
 use super::*;
 use crate::record::update::Environment;
@@ -19,7 +19,7 @@ pub(super) const ENVIRONMENT: Environment = Environment {
     now_ms: 0,
     default_ttl_ms: None,
     value_bytes_max: 1 << 20,
-    collection_limits: shared::wire::types::CollectionLimits::DEFAULT,
+    collection_limits: dynamo_types::wire::types::CollectionLimits::DEFAULT,
     allows_collections: true,
 };
 

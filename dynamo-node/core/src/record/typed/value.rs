@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::wire::client::{self, ClockEntry};
-use shared::wire::conflict::Circumstances;
-use shared::wire::protocol::with_plain;
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::Contents;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{self, ClockEntry};
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::protocol::with_plain;
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::Contents;
 
 use super::super::{Content, Record, Sibling};
 use super::{Item, Typed};

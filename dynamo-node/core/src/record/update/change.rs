@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use shared::key::Value;
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::{Contents, Expiry, Operation, TtlCondition};
+use dynamo_types::key::Value;
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::{Contents, Expiry, Operation, TtlCondition};
 
 /// What has to be written to a key.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

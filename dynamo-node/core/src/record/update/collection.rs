@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::key::Value;
-use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_CEILING, Collection};
-use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output};
+use dynamo_types::key::Value;
+use dynamo_types::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_CEILING, Collection};
+use dynamo_types::wire::update::{Contents, Expiry, Operation, OperationError, Output};
 
 use super::draft::{Draft, count};
 use super::{Environment, number};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shared::key::Value;
-use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, SetCondition};
+use dynamo_types::key::Value;
+use dynamo_types::wire::update::{Contents, Expiry, Operation, OperationError, Output, SetCondition};
 
 use super::{Change, Environment, number};
 

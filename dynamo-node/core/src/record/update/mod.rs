@@ -7,10 +7,10 @@ pub(crate) mod number;
 
 pub use change::Change;
 pub use draft::Draft;
-use shared::error::Failure;
-use shared::wire::client::Sibling;
-use shared::wire::types::CollectionLimits;
-use shared::wire::update::{
+use dynamo_types::error::Failure;
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::types::CollectionLimits;
+use dynamo_types::wire::update::{
     Contents, OPERATIONS_MAX, Operation, OperationError, Output, Update, Updated, Version,
 };
 

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use shared::wire::update::OperationError;
+use dynamo_types::wire::update::OperationError;
 
 const DIGITS_MAX: usize = 5 << 10;
 const DECIMALS_MAX: usize = 17;

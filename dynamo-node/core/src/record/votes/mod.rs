@@ -4,9 +4,9 @@
 
 use std::sync::Arc;
 
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::NotAMessage;
 use serde::{Deserialize, Serialize};
-use shared::id::NodeId;
-use shared::wire::NotAMessage;
 
 use super::{Content, Encoded, History, Record, Sibling};
 use crate::ids::OpId;

@@ -1,9 +1,9 @@
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::protocol::encode_plain;
 use proptest::prelude::*;
-use shared::id::RequestId;
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::wire::conflict::Circumstances;
-use shared::wire::protocol::encode_plain;
 
 use super::*;
 use crate::time::Timestamp;

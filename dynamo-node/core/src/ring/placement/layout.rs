@@ -3,7 +3,7 @@
 //! Slots may be empty. A list never has a member twice, nor so many of one zone that it could not reach the
 //! maximum zone spread, nor more than [`Members::zone_replicas_max`].
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::super::Ring;
 use super::members::{Members, NO_MEMBER};

@@ -29,9 +29,9 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::{Name, NodeId};
-use shared::quorum::Quorum;
-use shared::token::Partitions;
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Partitions;
 
 use super::Ring;
 use layout::Layout;

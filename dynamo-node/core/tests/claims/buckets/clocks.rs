@@ -1,6 +1,6 @@
 //! Last-writer-wins by a hybrid logical clock with bounded skew (rule P5).
 
-use shared::map::ConflictPolicy;
+use dynamo_types::map::ConflictPolicy;
 
 use super::use_bucket;
 use crate::fixture::{Fixture, RequestOptions};

@@ -1,12 +1,12 @@
 //! Creating and updating buckets, and the propagation of those changes.
 
-use shared::error::Failure;
-use shared::map::ConflictPolicy;
-use shared::wire::admin::{BucketExpects, Done};
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::error::Failure;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::{BucketExpects, Done};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::{delete, name, set, set_bucket_request, use_bucket};
 use crate::fixture::{Fixture, RequestOptions};
@@ -141,7 +141,7 @@ fn a_bucket_with_w_1_widens_the_fence() {
         assert!(began, "the joiner is admitted by the two that can be reached");
         let view = fixture.cluster(1);
         let is_over =
-            |known: &shared::wire::operation::Operation| known.id == operation && known.state.is_over();
+            |known: &dynamo_types::wire::operation::Operation| known.id == operation && known.state.is_over();
         let moved = view.operations.iter().any(is_over)
             || fixture.metadata(1).unwrap().state.ring.lists().iter().flatten().any(|node| node.0 == 4);
         fixture.heal();

@@ -1,11 +1,11 @@
 //! A deleted bucket's data is removed from every node, and never returns.
 
 use dynamo_core::interface::message::Body;
-use shared::error::Failure;
-use shared::token::PartitionId;
-use shared::wire::client::Keys;
-use shared::wire::rpc::Verb;
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::error::Failure;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::client::Keys;
+use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::{delete, left, use_bucket};
 use crate::fixture::disk::Disk;
@@ -14,7 +14,7 @@ use crate::fixture::{Fixture, RequestOptions};
 const KEYS: usize = 60;
 
 /// A cluster with the same keys in `carts` and `default`.
-fn filled(nodes: u64) -> (Fixture, shared::id::BucketId) {
+fn filled(nodes: u64) -> (Fixture, dynamo_types::id::BucketId) {
     let mut fixture = Fixture::of(nodes);
     (0..KEYS).for_each(|key| drop(fixture.put(1, &format!("key-{key}"), "stays")));
     let carts = use_bucket(&mut fixture, "carts", BucketConfigPatch::default());
@@ -32,7 +32,7 @@ fn assert_default_intact(fixture: &mut Fixture, nodes: u64) {
     }
 }
 
-fn assert_gone(fixture: &Fixture, nodes: u64, bucket: shared::id::BucketId) {
+fn assert_gone(fixture: &Fixture, nodes: u64, bucket: dynamo_types::id::BucketId) {
     for node in 1..=nodes {
         assert_eq!(left(fixture, node, bucket), (0, 0), "node {node}");
         let store = fixture.store(node);
@@ -240,9 +240,9 @@ fn a_stale_coordinator_learns_of_the_deletion_from_replicas() {
     delete(&mut fixture, 1, carts).unwrap();
     assert!(fixture.metadata(3).unwrap().state.buckets.contains_key(&carts), "it does not know");
     fixture.heal();
-    let get = Verb::Get(shared::wire::client::Get {
+    let get = Verb::Get(dynamo_types::wire::client::Get {
         bucket: carts,
-        key: shared::key::Key::new("cart").unwrap(),
+        key: dynamo_types::key::Key::new("cart").unwrap(),
         r: Some(3),
         strict: None,
     });
@@ -255,7 +255,7 @@ fn a_stale_coordinator_learns_of_the_deletion_from_replicas() {
 fn a_ring_change_does_not_transfer_a_deleted_bucket() {
     let (mut fixture, carts) = filled(3);
     fixture.add_node(4);
-    let join = shared::wire::plan::Change::Join { node: super::name("node-4"), weight: 1, zone: None };
+    let join = dynamo_types::wire::plan::Change::Join { node: super::name("node-4"), weight: 1, zone: None };
     let operation = fixture.change(1, &[join]);
     delete(&mut fixture, 2, carts).unwrap();
     fixture.wait(1, operation);

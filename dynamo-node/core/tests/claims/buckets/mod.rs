@@ -8,11 +8,11 @@ mod order;
 mod settings;
 mod stale;
 
-use shared::error::Failure;
-use shared::id::{BucketId, Name};
-use shared::wire::admin::{AdminResult, BucketExpects, Done};
-use shared::wire::control::Command;
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::error::Failure;
+use dynamo_types::id::{BucketId, Name};
+use dynamo_types::wire::admin::{AdminResult, BucketExpects, Done};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use crate::fixture::Fixture;
 

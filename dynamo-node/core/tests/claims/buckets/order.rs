@@ -1,11 +1,11 @@
 //! Last-writer-wins respects real order, and a change of TTL reverts nothing (rule P5).
 
 use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries};
-use shared::id::RequestId;
-use shared::key::Key;
-use shared::map::ConflictPolicy;
-use shared::wire::client::{Got, Put};
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Key;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{Got, Put};
+use dynamo_types::wire::rpc::{Request, Verb};
 
 use super::clocks::lww_cluster;
 use crate::fixture::{Fixture, RequestOptions};

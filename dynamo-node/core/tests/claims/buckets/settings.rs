@@ -1,9 +1,9 @@
 //! Requests default to their bucket's settings, and changed settings never affect existing values.
 
-use shared::error::Failure;
-use shared::map::ConflictPolicy;
-use shared::wire::control::{Query, Report};
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::error::Failure;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::use_bucket;
 use crate::fixture::requests::texts;

@@ -1,10 +1,10 @@
 //! A node with stale metadata does not report a bucket as absent.
 
 use dynamo_core::interface::message::Body;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::wire::rpc::{Answer, Request, Verb};
-use shared::wire::settings::BucketConfigPatch;
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::rpc::{Answer, Request, Verb};
+use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::{name, set};
 use crate::fixture::Fixture;

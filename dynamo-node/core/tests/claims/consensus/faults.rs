@@ -1,8 +1,8 @@
 //! Consensus with lost messages, owners and disks.
 
 use dynamo_core::gateway::{Next, Retries};
-use shared::error::Outcome;
-use shared::wire::plan::Change;
+use dynamo_types::error::Outcome;
+use dynamo_types::wire::plan::Change;
 
 use super::*;
 

@@ -6,17 +6,17 @@ use dynamo_core::config::Config;
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::message::{Body, Question};
 use dynamo_core::record::Motion;
-use shared::error::Failure;
-use shared::id::RequestId;
-use shared::key::Value;
-use shared::map::ConflictPolicy;
-use shared::quorum::Quorum;
-use shared::wire::admin::BucketExpects;
-use shared::wire::cluster::Program;
-use shared::wire::conditional::{RoundPhase, RoundStep};
-use shared::wire::control::Command;
-use shared::wire::rpc::{Answer, Request, Verb};
-use shared::wire::update::{Expiry, Operation, Output, Precondition, Update, Updated, Version};
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::key::Value;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::rpc::{Answer, Request, Verb};
+use dynamo_types::wire::update::{Expiry, Operation, Output, Precondition, Update, Updated, Version};
 
 use crate::fixture::{Fixture, RequestOptions};
 

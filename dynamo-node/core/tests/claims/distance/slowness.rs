@@ -1,8 +1,8 @@
 //! Requests beside full links, absent owners and failed coordinators; and the limits that operators set for slow links.
 
 use dynamo_core::interface::message::{AntiEntropyMessage, Backlog};
-use shared::wire::plan::Change;
-use shared::wire::settings::ClusterConfig;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::settings::ClusterConfig;
 
 use super::*;
 
@@ -214,7 +214,7 @@ fn a_zone_stays_without_primaries_through_a_ring_change_and_gets_them_back() {
     let mut fixture = Fixture::spread(64, 6, 3, 0);
     let state = fixture.metadata(1).unwrap().state.clone();
     let names = [1, 2, 3].map(|node| state.members[&NodeId(node)].zone.clone());
-    let zones = names.each_ref().map(shared::id::Name::as_str);
+    let zones = names.each_ref().map(dynamo_types::id::Name::as_str);
     assert!(exclude(&mut fixture, &["elsewhere"]).is_err() && exclude(&mut fixture, &zones).is_err());
     exclude(&mut fixture, &zones[2..]).unwrap();
     let counts = zones.map(|zone| primaries(&fixture, zone));

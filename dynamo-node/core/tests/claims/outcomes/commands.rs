@@ -1,20 +1,20 @@
 //! Each kind of command that changes the metadata, with the cluster that it needs.
 
 use dynamo_core::metadata::ClusterState;
-use shared::id::{Name, NodeId};
-use shared::quorum::Quorum;
-use shared::token::PartitionId;
-use shared::wire::access::{Grant, SecretHash};
-use shared::wire::admin::{BucketExpects, Commit, RevokedCertificate};
-use shared::wire::balance::{Assignment, Reassignment};
-use shared::wire::cluster::Program;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::operation::OperationState;
-use shared::wire::options::TokenOptions;
-use shared::wire::plan::Change;
-use shared::wire::protocol::Protocol;
-use shared::wire::replication::PlanQuery;
-use shared::wire::settings::{BucketConfigPatch, Declarations};
+use dynamo_types::id::{Name, NodeId};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::access::{Grant, SecretHash};
+use dynamo_types::wire::admin::{BucketExpects, Commit, RevokedCertificate};
+use dynamo_types::wire::balance::{Assignment, Reassignment};
+use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::options::TokenOptions;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::protocol::Protocol;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::settings::{BucketConfigPatch, Declarations};
 
 use crate::fixture::Fixture;
 use crate::ring::{join, name};

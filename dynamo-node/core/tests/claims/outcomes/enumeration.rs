@@ -6,9 +6,9 @@ use std::sync::Arc;
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::{FinalOutcome, Notice};
 use dynamo_core::metadata::{ClusterMetadata, ClusterState};
-use shared::error::Outcome;
-use shared::id::NodeId;
-use shared::wire::admin::AdminResult;
+use dynamo_types::error::Outcome;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::admin::AdminResult;
 
 use super::commands::{Case, Kind, issue_token};
 use crate::fixture::Fixture;

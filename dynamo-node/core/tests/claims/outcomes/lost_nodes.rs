@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_core::interface::effect::Notice;
 use dynamo_core::interface::message::Body;
 use dynamo_core::metadata::consensus::{Answer, Consensus};
-use shared::error::Failure;
-use shared::token::PartitionId;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::plan::Change;
-use shared::wire::rpc::Verb;
-use shared::wire::scan::RecordScan;
+use dynamo_types::error::Failure;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::scan::RecordScan;
 
 use super::commands::{issue_token, overriding};
 use crate::fixture::requests::texts;

@@ -3,8 +3,8 @@
 use dynamo_core::interface::effect::{FinalOutcome, Notice};
 use dynamo_core::interface::message::Body;
 use dynamo_core::metadata::consensus::{Answer, Consensus};
-use shared::error::Failure;
-use shared::wire::control::Command;
+use dynamo_types::error::Failure;
+use dynamo_types::wire::control::Command;
 
 use super::commands::{Case, Kind};
 use crate::fixture::Fixture;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use dynamo_core::interface::effect::Notice;
 use dynamo_core::metadata::consensus::{Ballot, Base, Vote};
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::control::Command;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::control::Command;
 
 use super::commands::{Case, Kind, issue_token};
 use crate::fixture::Fixture;

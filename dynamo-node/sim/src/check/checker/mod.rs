@@ -5,7 +5,7 @@ mod listing;
 use std::collections::BTreeMap;
 
 use dynamo_core::version::Dot;
-use shared::level::Durability;
+use dynamo_types::level::Durability;
 
 use super::past::{CausalPasts, Removals};
 use super::session::Sessions;

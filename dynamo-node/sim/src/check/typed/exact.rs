@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::wire::client::Sibling;
-use shared::wire::update::{Expiry, Operation, Version};
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::update::{Expiry, Operation, Version};
 
 use super::model::{Call, Model};
 use super::{Check, Finding, Limits, until};

@@ -1,6 +1,6 @@
 //! Checks a lock that every site tries to take, while its bucket's local conditions are turned on and off.
 
-use shared::wire::update::Output;
+use dynamo_types::wire::update::Output;
 
 use super::{Finding, Limits};
 use crate::check::Check;

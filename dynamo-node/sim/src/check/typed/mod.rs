@@ -10,7 +10,7 @@ mod step;
 
 use std::collections::BTreeMap;
 
-use shared::wire::update::{Contents, Version};
+use dynamo_types::wire::update::{Contents, Version};
 
 use super::{Check, RunConditions, Violation};
 use crate::clock::EPOCH_MS;

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::key::Value;
-use shared::wire::client::Sibling;
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, SetCondition, TtlCondition};
+use dynamo_types::key::Value;
+use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::{
+    Contents, Expiry, Operation, OperationError, Output, SetCondition, TtlCondition,
+};
 
 use super::Deadline;
 use crate::typed::{Command, Entry, Response};

@@ -1,6 +1,6 @@
 //! Checks that all writes of a raced key, and the gets between the races, match one serial order.
 
-use shared::wire::update::Contents;
+use dynamo_types::wire::update::Contents;
 
 use super::exact::{answered, search};
 use crate::check::{Check, Violation};

@@ -1,6 +1,6 @@
 //! Checks a session whose TTL each request renews, in whichever site its user is.
 
-use shared::wire::update::Contents;
+use dynamo_types::wire::update::Contents;
 
 use super::step::Step;
 use super::{Finding, Limits};

@@ -1,8 +1,8 @@
 //! What a request has seen and what it may have written, in terms of [elements](crate::typed::element).
 
-use shared::key::Value;
-use shared::wire::types::Collection;
-use shared::wire::update::{Contents, Expiry, Operation, Output};
+use dynamo_types::key::Value;
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::{Contents, Expiry, Operation, Output};
 
 use super::Deadline;
 use crate::typed::element::{View, number, view};

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::record::Ballot;
 use dynamo_core::record::row::Row;
-use shared::id::{Boot, NodeId};
+use dynamo_types::id::{Boot, NodeId};
 
 use crate::machine::Machine;
 use crate::world::World;

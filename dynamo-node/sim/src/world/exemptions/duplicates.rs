@@ -5,7 +5,7 @@
 
 use dynamo_core::interface::message::Body;
 use dynamo_core::record::row::Row;
-use shared::wire::rpc::Verb;
+use dynamo_types::wire::rpc::Verb;
 
 use crate::history::{TestKey, WriteEntry};
 use crate::world::World;

@@ -16,9 +16,9 @@
 //! The count is derived from the request and the metadata. What the coordinator reports cannot lower it.
 
 use dynamo_core::metadata::ClusterState;
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::token::Token;
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Token;
 
 use crate::machine::Machine;
 use crate::world::World;

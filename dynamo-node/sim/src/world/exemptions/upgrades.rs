@@ -3,7 +3,7 @@
 //! > Until an upgrade is finished, the cluster has the guarantees of its former release.
 
 use dynamo_core::metadata::ClusterState;
-use shared::wire::Protocol;
+use dynamo_types::wire::Protocol;
 
 use crate::setup::Setup;
 use crate::typed::Entry;

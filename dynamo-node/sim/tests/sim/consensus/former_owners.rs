@@ -5,7 +5,7 @@ use dynamo_core::ids::CallId;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;
-use shared::wire::plan::Change;
+use dynamo_types::wire::plan::Change;
 
 use super::{Accept, KEY, Repair, Transfer, allow, increment, rounds_among};
 use crate::regressions::sound_and_flawed;

@@ -13,8 +13,8 @@ use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use shared::wire::plan::Change;
-use shared::wire::update::{Expiry, Operation};
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::update::{Expiry, Operation};
 
 use Kind::{Accept, Commit, Prepare, Purge, Repair, Transfer, Vote};
 

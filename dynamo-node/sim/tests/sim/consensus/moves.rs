@@ -10,9 +10,9 @@ use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::rng::Rng;
 use dynamo_sim::setup::Setup;
-use shared::quorum::Quorum;
-use shared::wire::plan::Change;
-use shared::wire::update::Operation;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::update::Operation;
 
 use super::{KEY, Kind, kind_of};
 

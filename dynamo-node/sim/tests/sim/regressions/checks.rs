@@ -12,14 +12,14 @@ use dynamo_sim::setup::Setup;
 use dynamo_sim::workload::Workload;
 use dynamo_sim::world::StepResult;
 use dynamo_sim::{Alarm, Cluster};
-use shared::id::NodeId;
-use shared::quorum::Quorum;
-use shared::wire::admin::Commit;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
-use shared::wire::rpc::Answer;
-use shared::wire::update::{Expiry, Operation};
+use dynamo_types::id::NodeId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::update::{Expiry, Operation};
 
 const HOUR_MS: i64 = 3_600_000;
 

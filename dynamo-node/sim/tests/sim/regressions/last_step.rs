@@ -4,10 +4,10 @@ use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;
-use shared::id::OperationId;
-use shared::quorum::Quorum;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use dynamo_types::id::OperationId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
 
 use super::{JOINER, join, release_all, sound_and_flawed, with_spare};
 

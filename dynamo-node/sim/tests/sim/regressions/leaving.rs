@@ -10,13 +10,13 @@ use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::LWW;
-use shared::error::Failure;
-use shared::id::OperationId;
-use shared::key::Key;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::rpc::Verb;
-use shared::wire::update::{Convergent, Operation, Update};
+use dynamo_types::error::Failure;
+use dynamo_types::id::OperationId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::update::{Convergent, Operation, Update};
 
 use super::{KEY, owners, release_all};
 

@@ -8,13 +8,13 @@ use dynamo_core::interface::message::{Body, PurgeMessage, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use shared::error::Failure;
-use shared::id::Name;
-use shared::wire::admin::Commit;
-use shared::wire::control::Command;
-use shared::wire::operation::OperationState;
-use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
+use dynamo_types::error::Failure;
+use dynamo_types::id::Name;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::replication::PlanQuery;
 
 use super::{KEY, release_all};
 

@@ -9,9 +9,9 @@ use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use shared::error::Failure;
-use shared::wire::control::Command;
-use shared::wire::plan::{Author, Change};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::{Author, Change};
 
 use super::{JOINER, KEY, join, release_all, sound_and_flawed, with_spare};
 

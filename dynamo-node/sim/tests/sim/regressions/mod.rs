@@ -17,8 +17,8 @@ use dynamo_core::interface::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;
-use shared::id::OperationId;
-use shared::wire::plan::Change;
+use dynamo_types::id::OperationId;
+use dynamo_types::wire::plan::Change;
 
 const KEY: &str = "cart";
 

@@ -8,9 +8,9 @@ use dynamo_sim::check::Check;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use shared::quorum::Quorum;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
 
 use super::{JOINER, KEY, is_replication, join, owners, release_all, sound_and_flawed, with_spare};
 

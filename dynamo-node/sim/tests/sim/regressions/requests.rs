@@ -9,13 +9,13 @@ use dynamo_sim::clock::EPOCH_MS;
 use dynamo_sim::mutant::Mutant;
 use dynamo_sim::scenario::{NodeHandle, RequestOptions, values};
 use dynamo_sim::setup::{LWW, SIBLINGS, Setup};
-use shared::id::RequestId;
-use shared::map::ConflictPolicy;
-use shared::wire::Protocol;
-use shared::wire::control;
-use shared::wire::rpc::{Answer, Stamping, Verb};
-use shared::wire::scan::Scan;
-use shared::wire::update::{Convergent, Operation, Update};
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::Protocol;
+use dynamo_types::wire::control;
+use dynamo_types::wire::rpc::{Answer, Stamping, Verb};
+use dynamo_types::wire::scan::Scan;
+use dynamo_types::wire::update::{Convergent, Operation, Update};
 
 use super::{KEY, is_replication, owners, release_all, sound_and_flawed};
 

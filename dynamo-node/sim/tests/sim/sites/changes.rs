@@ -8,10 +8,10 @@ use dynamo_sim::gateway::Kind;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::LWW;
-use shared::id::Name;
-use shared::wire::admin::Commit;
-use shared::wire::control::Command;
-use shared::wire::plan::Change;
+use dynamo_types::id::Name;
+use dynamo_types::wire::admin::Commit;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Change;
 
 use super::{KEY, assert_catches, far, misses, near};
 use crate::regressions::{is_replication, sound_and_flawed};

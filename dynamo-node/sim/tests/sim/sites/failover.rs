@@ -8,11 +8,11 @@ use dynamo_sim::options::{Options, Presets};
 use dynamo_sim::races::Maintenance;
 use dynamo_sim::setup::{LWW, Setup};
 use dynamo_sim::typed::{Shape, Usage};
-use shared::error::Failure;
-use shared::wire::admin::BucketExpects;
-use shared::wire::control::Command;
-use shared::wire::settings::BucketConfigPatch;
-use shared::wire::update::{Expiry, Operation, SetCondition, TtlCondition};
+use dynamo_types::error::Failure;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::settings::BucketConfigPatch;
+use dynamo_types::wire::update::{Expiry, Operation, SetCondition, TtlCondition};
 
 use super::{KEY, assert_catches, assert_passes, fails, far};
 use crate::regressions::is_replication;

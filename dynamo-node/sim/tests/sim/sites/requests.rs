@@ -5,8 +5,8 @@ use dynamo_sim::Cluster;
 use dynamo_sim::gateway::Kind;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::LWW;
-use shared::error::ErrorCode;
-use shared::wire::update::Operation;
+use dynamo_types::error::ErrorCode;
+use dynamo_types::wire::update::Operation;
 
 use super::{KEY, assert_catches, far, misses, near};
 use crate::regressions::is_replication;

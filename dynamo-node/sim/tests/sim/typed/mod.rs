@@ -6,8 +6,8 @@ use dynamo_sim::Cluster;
 use dynamo_sim::mutant::Mutant;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::{LWW, Setup};
-use shared::wire::update::Operation::{AddMembers, Increment, Put, RemoveMembers};
-use shared::wire::update::{Expiry, Operation, TtlCondition};
+use dynamo_types::wire::update::Operation::{AddMembers, Increment, Put, RemoveMembers};
+use dynamo_types::wire::update::{Expiry, Operation, TtlCondition};
 
 const KEY: &str = "typed";
 const HOUR_MS: u64 = 3_600_000;

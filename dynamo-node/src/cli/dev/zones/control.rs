@@ -7,9 +7,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use dynamo_types::id::Name;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::timeout;

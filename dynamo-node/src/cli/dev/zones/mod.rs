@@ -12,7 +12,7 @@ mod network;
 
 use std::time::Duration;
 
-use shared::id::Name;
+use dynamo_types::id::Name;
 
 pub(super) use network::Network;
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use dynamo_relay::{Link, Node, Relay};
-use shared::id::Name;
+use dynamo_types::id::Name;
 use tokio::net::UnixListener;
 
 use super::control::{self, Reply, Request, State, ZoneState};

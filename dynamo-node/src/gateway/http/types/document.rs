@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::key;
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::update::{Contents, OperationError};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
-use shared::key;
-use shared::wire::client::Got;
-use shared::wire::types::{Collection, DataType};
-use shared::wire::update::{Contents, OperationError};
 
 use super::{Kind, rejected};
 use crate::gateway::http::Call;

@@ -3,14 +3,14 @@
 mod document;
 mod request;
 
-use hyper::{HeaderMap, StatusCode};
-use serde_json::{Map, Value};
-use shared::error::ErrorCode;
-use shared::key::Key;
-use shared::wire::types::DataType;
-use shared::wire::update::{
+use dynamo_types::error::ErrorCode;
+use dynamo_types::key::Key;
+use dynamo_types::wire::types::DataType;
+use dynamo_types::wire::update::{
     Convergent, Expiry, Operation, OperationError, Output, TtlCondition, Update, Version,
 };
+use hyper::{HeaderMap, StatusCode};
+use serde_json::{Map, Value};
 
 pub(super) use self::document::{document, line};
 use super::etag::with_etag;

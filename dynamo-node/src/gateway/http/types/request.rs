@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use dynamo_types::key::Value;
+use dynamo_types::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_CEILING};
+use dynamo_types::wire::update::Operation;
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer};
-use shared::key::Value;
-use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_CEILING};
-use shared::wire::update::Operation;
 
 use super::Kind;
 use crate::gateway::http::render::{JsonBytes, bytes_json};

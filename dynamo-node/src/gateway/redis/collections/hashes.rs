@@ -1,8 +1,8 @@
 //! Parses the hash commands that have values or options.
 
 use bytes::Bytes;
-use shared::key::Value;
-use shared::wire::update::Operation;
+use dynamo_types::key::Value;
+use dynamo_types::wire::update::Operation;
 
 use super::View;
 use crate::gateway::redis::call::Call;

@@ -6,8 +6,8 @@ pub(super) mod sets;
 mod view;
 
 use bytes::Bytes;
-use shared::key::Value;
-use shared::wire::update::Operation;
+use dynamo_types::key::Value;
+use dynamo_types::wire::update::Operation;
 
 pub(super) use self::algebra::{Algebra, counted_keys, difference, intersection, intersection_size, union};
 pub(super) use self::view::View;

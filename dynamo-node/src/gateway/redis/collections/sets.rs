@@ -1,7 +1,7 @@
 //! Parses the set commands that have options.
 
 use bytes::Bytes;
-use shared::wire::update::Operation;
+use dynamo_types::wire::update::Operation;
 
 use super::View;
 use crate::gateway::redis::call::Call;

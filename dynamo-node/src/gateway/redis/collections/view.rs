@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use dynamo_core::entropy::Entropy;
-use shared::wire::update::Output;
+use dynamo_types::wire::update::Output;
 
 use crate::gateway::redis::codec::{Error, OK, Outcome, Reply};
 use crate::gateway::redis::keyspace::matches;

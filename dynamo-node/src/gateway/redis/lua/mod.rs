@@ -14,9 +14,9 @@ use std::fmt::Write;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use dynamo_types::error::ErrorCode;
 use mlua::{Lua, LuaString, Table, Value};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
-use shared::error::ErrorCode;
 
 use self::budget::Budget;
 use self::interpreter::Interpreter;

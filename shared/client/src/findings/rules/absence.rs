@@ -3,10 +3,10 @@
 
 use std::cmp::Reverse;
 
-use shared::wire::checkup::ReceivedStartFailure;
-use shared::wire::cluster::Status;
-use shared::wire::status::Liveness;
-use shared::wire::vitals::LastWords;
+use dynamo_types::wire::checkup::ReceivedStartFailure;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::vitals::LastWords;
 
 use super::quorums;
 use crate::acquaintances::LastSeen;

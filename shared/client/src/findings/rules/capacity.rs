@@ -1,8 +1,8 @@
 //! Findings about file descriptors, connection limits and bucket quotas.
 
-use shared::wire::clients::{ClientsReport, Port, PortStats};
-use shared::wire::node::NodeReport;
-use shared::wire::usage::BucketUsage;
+use dynamo_types::wire::clients::{ClientsReport, Port, PortStats};
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::usage::BucketUsage;
 
 use super::reaches;
 use crate::findings::format::{count, size};

@@ -1,6 +1,6 @@
 //! Findings about certificate expiry.
 
-use shared::wire::node::ValidityPeriod;
+use dynamo_types::wire::node::ValidityPeriod;
 
 use crate::findings::format::{count, date, time};
 use crate::findings::renewal::{Method, Renewal, owner};
@@ -180,8 +180,8 @@ fn expires_with_ca(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::cluster::Status;
-    use shared::wire::vitals::Machine;
+    use dynamo_types::wire::cluster::Status;
+    use dynamo_types::wire::vitals::Machine;
 
     use super::*;
     use crate::findings::sample::{NOON_MS, healthy, none, only};

@@ -116,7 +116,7 @@ pub(super) fn timeline(snapshot: &ClusterSnapshot, audited: &[AuditedChange]) ->
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
     use crate::findings::sample::{NOON_MS, healthy, report_mut};

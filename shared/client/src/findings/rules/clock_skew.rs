@@ -3,7 +3,7 @@
 //! A node reads its clock between the sending of a request and the arrival of the response, which bounds its offset on both sides.
 //! Only skew that those bounds prove is reported. A slow round trip widens them: it can hide skew, but cannot cause a false alarm.
 
-use shared::map::ConflictPolicy;
+use dynamo_types::map::ConflictPolicy;
 
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
 

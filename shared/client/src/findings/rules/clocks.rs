@@ -1,8 +1,8 @@
 //! Findings about clock skew. Clocks are compared with the cluster median, so the observer's own clock does
 //! not matter.
 
-use shared::id::Name;
-use shared::wire::telemetry::Sample;
+use dynamo_types::id::Name;
+use dynamo_types::wire::telemetry::Sample;
 
 use crate::findings::format::time;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::Name;
-use shared::wire::node::LargeCollection;
-use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
+use dynamo_types::id::Name;
+use dynamo_types::wire::node::LargeCollection;
+use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use crate::findings::format::size;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};

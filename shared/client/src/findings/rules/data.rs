@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::node::PurgeBlocker;
-use shared::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::PurgeBlocker;
+use dynamo_types::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
+use dynamo_types::wire::status::Liveness;
 
 use super::{integrity, sibling_limit, site_lag};
 use crate::findings::format::{SHOWN_MAX, abbreviate, count, time};
@@ -258,8 +258,8 @@ fn reaping(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::repair::{Reaping, Scope, Task};
-    use shared::wire::telemetry::{OtherSample, StateSample};
+    use dynamo_types::wire::repair::{Reaping, Scope, Task};
+    use dynamo_types::wire::telemetry::{OtherSample, StateSample};
 
     use super::*;
     use crate::findings::sample::{healthy, none, only, report_mut, summary_of};

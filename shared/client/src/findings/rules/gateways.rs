@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::Name;
-use shared::wire::clients::Port;
+use dynamo_types::id::Name;
+use dynamo_types::wire::clients::Port;
 
 use crate::findings::checkup::{Checkup, GatewayProbe, ProbeStep};
 use crate::findings::format::{SHOWN_MAX, abbreviate};
@@ -119,7 +119,7 @@ fn difference(snapshot: &ClusterSnapshot, service: &str) -> Option<Diagnosis> {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
     use crate::findings::sample::{healthy, none, report_mut, summary_of};

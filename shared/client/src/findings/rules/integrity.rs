@@ -1,6 +1,6 @@
 //! Findings about missing store files, corruption and data loss.
 
-use shared::wire::vitals::EpisodeKind;
+use dynamo_types::wire::vitals::EpisodeKind;
 
 use crate::findings::format::{abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};

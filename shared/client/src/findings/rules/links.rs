@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::NodeId;
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::status::Liveness;
 
 use super::measured_link::is_black_hole;
 use crate::findings::format::{abbreviate, date};

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::token::Token;
-use shared::wire::cluster::Status;
-use shared::wire::telemetry::{Histogram, HotKey, OperationSample, RANGES, range_of};
-use shared::wire::vitals::{EpisodeKind, Machine};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Token;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::telemetry::{Histogram, HotKey, OperationSample, RANGES, range_of};
+use dynamo_types::wire::vitals::{EpisodeKind, Machine};
 
 use super::{outliers, slow_replicas};
 use crate::findings::format::{abbreviate, key_argument, ms, size, time};
@@ -339,11 +339,11 @@ fn slow_disk(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Op
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use shared::id::{BucketId, NodeId};
-    use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
+    use dynamo_types::id::{BucketId, NodeId};
+    use dynamo_types::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
 
-    use shared::wire::status::StoreStatus;
-    use shared::wire::telemetry::{Sample, StateSample};
+    use dynamo_types::wire::status::StoreStatus;
+    use dynamo_types::wire::telemetry::{Sample, StateSample};
 
     use super::*;
     use crate::findings::facts::DiskTrend;

@@ -1,8 +1,8 @@
 //! Findings about trouble that has no rule of its own: failing operations, and log messages that keep repeating.
 
-use shared::id::Name;
-use shared::wire::checkup::RepeatedWarning;
-use shared::wire::node::{FailingOperation, NodeReport};
+use dynamo_types::id::Name;
+use dynamo_types::wire::checkup::RepeatedWarning;
+use dynamo_types::wire::node::{FailingOperation, NodeReport};
 
 use crate::findings::checkup::Checkup;
 use crate::findings::format::{count, time};
@@ -83,7 +83,7 @@ fn repeated(
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
     use crate::findings::sample::{NOON_MS, healthy, kill_node};

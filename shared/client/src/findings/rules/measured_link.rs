@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use shared::id::Name;
-use shared::wire::node::PeerLink;
+use dynamo_types::id::Name;
+use dynamo_types::wire::node::PeerLink;
 
 use crate::findings::{ClusterSnapshot, Member};
 

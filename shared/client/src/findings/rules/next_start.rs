@@ -1,8 +1,8 @@
 //! Findings about a node's next start: whether it would fail, and which settings it would change.
 
-use shared::id::Name;
-use shared::wire::checkup::StartCheck;
-use shared::wire::node::NodeReport;
+use dynamo_types::id::Name;
+use dynamo_types::wire::checkup::StartCheck;
+use dynamo_types::wire::node::NodeReport;
 
 use super::logs::failing;
 use crate::findings::checkup::Checkup;

@@ -1,9 +1,9 @@
 //! Findings about outdated, empty, full and pending nodes.
 
-use shared::id::Name;
-use shared::wire::cluster::Status;
-use shared::wire::status::Liveness;
-use shared::wire::vitals::{EpisodeKind, Loss};
+use dynamo_types::id::Name;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::vitals::{EpisodeKind, Loss};
 
 use super::integrity;
 use crate::findings::format::{abbreviate, count, size, time};
@@ -268,8 +268,8 @@ fn visible_peers(snapshot: &ClusterSnapshot, report: &Observed) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::cluster::Revoked;
-    use shared::wire::status::DrainStatus;
+    use dynamo_types::wire::cluster::Revoked;
+    use dynamo_types::wire::status::DrainStatus;
 
     use super::*;
     use crate::findings::facts::CertificateFacts;

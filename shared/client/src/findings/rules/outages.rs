@@ -1,9 +1,9 @@
 //! Findings about recurring outages: crash loops and flapping. They last through and between the outages, so
 //! that their alerts fire.
 
-use shared::wire::cluster::Status;
-use shared::wire::node::{OutageKind, PeerLink};
-use shared::wire::vitals::EpisodeKind;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::node::{OutageKind, PeerLink};
+use dynamo_types::wire::vitals::EpisodeKind;
 
 use super::measured_link::distinct_pairs;
 use crate::findings::format::{abbreviate, time};

@@ -1,9 +1,9 @@
 //! Finds a node that its peers keep routing around. They do so after any hiccup, so their verdict alone is no finding.
 
-use shared::wire::cluster::Status;
-use shared::wire::node::{Outlier, PeerLink};
-use shared::wire::status::Liveness;
-use shared::wire::vitals::EpisodeKind;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::node::{Outlier, PeerLink};
+use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::vitals::EpisodeKind;
 
 use super::reaches;
 use crate::findings::format::{abbreviate, time};
@@ -123,7 +123,7 @@ fn finding(snapshot: &ClusterSnapshot, node: &Member, verdict: &Outlier, observe
 
 #[cfg(test)]
 mod tests {
-    use shared::id::NodeId;
+    use dynamo_types::id::NodeId;
 
     use super::*;
     use crate::findings::sample::{healthy, kill_node, none, only, report_mut};

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use shared::wire::node::PeerLink;
+use dynamo_types::wire::node::PeerLink;
 
 use super::measured_link::{Link, distinct_pairs, is_black_hole};
 use super::reaches;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::NodeId;
-use shared::map::Bucket;
-use shared::quorum::Quorum;
-use shared::token::PartitionId;
+use dynamo_types::id::NodeId;
+use dynamo_types::map::Bucket;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::PartitionId;
 
 use crate::findings::format::{SHOWN_MAX, abbreviate, count};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
@@ -231,7 +231,7 @@ fn overlap(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::status::Liveness;
+    use dynamo_types::wire::status::Liveness;
 
     use super::*;
     use crate::findings::sample::{healthy, kill_node, none, only, report_mut, summary_of};

@@ -1,7 +1,7 @@
 //! Adds to each finding the background work that cures it, and whatever holds that work up.
 
-use shared::wire::background::{JobKind, Limit};
-use shared::wire::status::Liveness;
+use dynamo_types::wire::background::{JobKind, Limit};
+use dynamo_types::wire::status::Liveness;
 
 use crate::findings::background::Activity;
 use crate::findings::checkup::Checkup;

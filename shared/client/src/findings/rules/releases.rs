@@ -1,6 +1,6 @@
 //! Findings about mixed releases and unfinished upgrades.
 
-use shared::wire::cluster::Program;
+use dynamo_types::wire::cluster::Program;
 
 use crate::findings::format::abbreviate;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
@@ -37,7 +37,7 @@ fn runs_or_run(names: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::Protocol;
+    use dynamo_types::wire::Protocol;
 
     use super::*;
     use crate::findings::sample::{healthy, only};

@@ -4,9 +4,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shared::error::ErrorCode;
-use shared::id::Name;
-use shared::wire::clients::{ClientErrors, Credential, Port};
+use dynamo_types::error::ErrorCode;
+use dynamo_types::id::Name;
+use dynamo_types::wire::clients::{ClientErrors, Credential, Port};
 
 use super::reaches;
 use crate::findings::format::{abbreviate, count, time};

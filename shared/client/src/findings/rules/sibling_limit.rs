@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::Name;
-use shared::wire::conflict::{Cause, Conflict};
+use dynamo_types::id::Name;
+use dynamo_types::wire::conflict::{Cause, Conflict};
 
 use crate::findings::format::{count, key_argument};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Risk, Severity, Step};

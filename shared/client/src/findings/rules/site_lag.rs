@@ -1,7 +1,7 @@
 //! Findings about a site that stays behind the others, with local quorums.
 
-use shared::wire::node::PeerLink;
-use shared::wire::status::Liveness;
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::status::Liveness;
 
 use crate::findings::format::{count, size, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};

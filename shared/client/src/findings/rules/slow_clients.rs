@@ -1,8 +1,8 @@
 //! Names the client that misses the latency objective most often, even if its traffic is too light to move the
 //! cluster's p99.
 
-use shared::id::Name;
-use shared::wire::clients::ClientStats;
+use dynamo_types::id::Name;
+use dynamo_types::wire::clients::ClientStats;
 
 use super::reaches;
 use super::requests::in_bucket;

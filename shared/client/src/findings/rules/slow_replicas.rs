@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
-use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample};
-use shared::wire::vitals::EpisodeKind;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::telemetry::{AnswerSample, Histogram, PeerSample};
+use dynamo_types::wire::vitals::EpisodeKind;
 
 use crate::findings::format::ms;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Observed, Severity};

@@ -1,7 +1,7 @@
 //! Reports the verdict of `dynamo-top`: whether 99.9% of the last minute's requests succeeded within 300 ms.
 
-use shared::wire::cluster::Status;
-use shared::wire::service::{ServiceReport, TARGET_US, WINDOW_SECONDS};
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::service::{ServiceReport, TARGET_US, WINDOW_SECONDS};
 
 use super::slow_clients::ROUND_TRIPS;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Severity};
@@ -74,7 +74,7 @@ fn is_target_expected(snapshot: &ClusterSnapshot) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::service::Outcomes;
+    use dynamo_types::wire::service::Outcomes;
 
     use super::*;
     use crate::findings::sample::{healthy, none, only, report_mut};

@@ -1,13 +1,13 @@
 //! The checks on node and client reports, in cases that would take too long on real processes.
 
-use shared::id::{BucketId, NodeId};
-use shared::quorum::Quorum;
-use shared::token::Token;
-use shared::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
-use shared::wire::cluster::Status;
-use shared::wire::node::{BackupRecord, Outage, OutageKind, PeerLink};
-use shared::wire::replication::{ReplicasChange, ReplicationReport};
-use shared::wire::telemetry::{Histogram, HotKey, RangeSample};
+use dynamo_types::id::{BucketId, NodeId};
+use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Token;
+use dynamo_types::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::node::{BackupRecord, Outage, OutageKind, PeerLink};
+use dynamo_types::wire::replication::{ReplicasChange, ReplicationReport};
+use dynamo_types::wire::telemetry::{Histogram, HotKey, RangeSample};
 
 use crate::findings::sample::{NOON_MS, healthy, kill_node, only, operation, report_mut};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Observed, Severity};

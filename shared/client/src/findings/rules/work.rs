@@ -1,8 +1,8 @@
 //! Findings about ring changes, transfers and repairs.
 
-use shared::wire::operation::{Operation, OperationState, TransferStage};
-use shared::wire::plan::Change;
-use shared::wire::repair::TaskKind;
+use dynamo_types::wire::operation::{Operation, OperationState, TransferStage};
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::repair::TaskKind;
 
 use crate::compat::is_stalled_on;
 use crate::findings::format::{abbreviate, count};
@@ -138,10 +138,10 @@ fn repairs(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::{NodeId, OperationId};
-    use shared::token::PartitionId;
-    use shared::wire::operation::{Operation, OperationState, Transfer};
-    use shared::wire::repair::{RepairStatus, Scope, Task};
+    use dynamo_types::id::{NodeId, OperationId};
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::operation::{Operation, OperationState, Transfer};
+    use dynamo_types::wire::repair::{RepairStatus, Scope, Task};
 
     use super::*;
     use crate::findings::sample::{healthy, none, only, operation, report_mut, summary_of};

@@ -16,12 +16,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use shared::id::BucketId;
-use shared::key::Key;
-use shared::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictsAsked};
-use shared::wire::control::{Query, Report};
-use shared::wire::slowlog::SlowLogQuery;
-use shared::wire::telemetry::{Resolution, Since, Start};
+use dynamo_types::id::BucketId;
+use dynamo_types::key::Key;
+use dynamo_types::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictsAsked};
+use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::slowlog::SlowLogQuery;
+use dynamo_types::wire::telemetry::{Resolution, Since, Start};
 
 use super::collector::{CLUSTER_DETAILS, Collector, MEMBER_DETAILS, SERVICE};
 

@@ -1,8 +1,8 @@
-use shared::id::{Boot, NodeId};
-use shared::wire::audit::AuditLine;
-use shared::wire::node::NodeReport;
-use shared::wire::slowlog::SlowLogPage;
-use shared::wire::telemetry::{Cursor, Packed, Page, Sample};
+use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::audit::AuditLine;
+use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::slowlog::SlowLogPage;
+use dynamo_types::wire::telemetry::{Cursor, Packed, Page, Sample};
 
 use super::*;
 

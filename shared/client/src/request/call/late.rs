@@ -7,8 +7,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use shared::id::RequestId;
-use shared::wire::rpc::{Request, Verb};
+use dynamo_types::id::RequestId;
+use dynamo_types::wire::rpc::{Request, Verb};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{CallState, Dispatcher, PROBE, deadline_after};

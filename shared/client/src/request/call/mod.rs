@@ -17,13 +17,13 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use dynamo_transport::{LinkError, Pool};
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::id::RequestId;
+use dynamo_types::sent_once::SentOnce;
+use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::{Answer, Options, Request, Response, Verb};
+use dynamo_types::wire::trace::Traced;
 use foldhash::HashMap;
-use shared::error::{Failure, Outcome};
-use shared::id::RequestId;
-use shared::sent_once::SentOnce;
-use shared::token::Token;
-use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
-use shared::wire::trace::Traced;
 use tokio::time::{Instant, sleep_until};
 
 use crate::clock::{StampClock, now_ms};

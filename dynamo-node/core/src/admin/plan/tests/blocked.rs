@@ -1,8 +1,8 @@
 //! Tests of the conditions that block a commit.
 
-use shared::id::OperationId;
-use shared::wire::plan::{Blocker, Change};
-use shared::wire::status::Liveness;
+use dynamo_types::id::OperationId;
+use dynamo_types::wire::plan::{Blocker, Change};
+use dynamo_types::wire::status::Liveness;
 
 use super::fixture::*;
 
@@ -75,7 +75,7 @@ fn too_few_source_replicas_block() {
     assert!(sources.may_insist && sources.reason.contains("n4, n5"), "{}", sources.reason);
     let held_by_both = |&partition: &_| {
         let owners = two_down.ring.owners(partition);
-        owners.contains(&shared::id::NodeId(4)) && owners.contains(&shared::id::NodeId(5))
+        owners.contains(&dynamo_types::id::NodeId(4)) && owners.contains(&dynamo_types::id::NodeId(5))
     };
     assert!(!sources.partitions.is_empty() && sources.partitions.iter().all(held_by_both));
 }
@@ -83,7 +83,7 @@ fn too_few_source_replicas_block() {
 #[test]
 fn losing_two_nodes_blocks_although_they_share_no_partition() {
     let fixture = Fixture::of(8, 16, (3, 2, 2)).down(1).down(5);
-    let is_shared = |list: &Vec<_>| [1, 5].iter().all(|&node| list.contains(&shared::id::NodeId(node)));
+    let is_shared = |list: &Vec<_>| [1, 5].iter().all(|&node| list.contains(&dynamo_types::id::NodeId(node)));
     assert!(!fixture.ring.lists().iter().any(is_shared));
     let sources = blocker(&fixture, &[remove(1), remove(5)], "sources").unwrap();
     assert!(sources.may_insist && sources.reason.contains("n1, n5"), "{}", sources.reason);

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_types::id::{NodeId, OperationId};
+use dynamo_types::wire::plan::{Change, Objective};
+use dynamo_types::wire::status::Liveness;
 use proptest::prelude::*;
-use shared::id::{NodeId, OperationId};
-use shared::wire::plan::{Change, Objective};
-use shared::wire::status::Liveness;
 
 use super::super::{check::check, make, propose};
 use super::fixture::*;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::id::{NodeId, PlanId};
-use shared::wire::plan::{Change, Plan};
+use dynamo_types::id::{NodeId, PlanId};
+use dynamo_types::wire::plan::{Change, Plan};
 
 use super::fixture::*;
 use crate::admin::plan::{PlannerInput, make};

@@ -1,6 +1,6 @@
 //! Tests that suggested plans can be staged and lead to different rings.
 
-use shared::wire::plan::{Change, Objective, Proposal};
+use dynamo_types::wire::plan::{Change, Objective, Proposal};
 
 use super::super::{check::check, propose};
 use super::fixture::*;

@@ -1,8 +1,8 @@
 //! Tests of staged lists, and of plans after a rebalance.
 
-use shared::id::NodeId;
-use shared::token::PartitionId;
-use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
+use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
+use dynamo_types::wire::balance::{Assignment, PartitionLoad, Reassignment};
 
 use super::super::check::check;
 use super::fixture::*;

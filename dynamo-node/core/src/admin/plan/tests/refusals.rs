@@ -1,9 +1,9 @@
 //! Tests that invalid changes are rejected as a whole, with a reason and a hint.
 
-use shared::error::Failure;
-use shared::id::NodeId;
-use shared::wire::plan::Change;
-use shared::wire::status::Liveness;
+use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::plan::Change;
+use dynamo_types::wire::status::Liveness;
 
 use super::super::{check::check, make};
 use super::fixture::*;

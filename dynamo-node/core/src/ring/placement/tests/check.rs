@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::id::{Name, NodeId};
 use proptest::prelude::*;
-use shared::id::{Name, NodeId};
 
 use super::super::Candidate;
 use crate::ring::Ring;

@@ -1,8 +1,8 @@
 //! Generates sequences of joins, leaves, replacements, and weight and zone changes.
 
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Partitions;
 use proptest::prelude::*;
-use shared::id::NodeId;
-use shared::token::Partitions;
 
 use super::super::{Candidate, Placement, place, rearrange};
 use crate::ring::Ring;
@@ -40,7 +40,7 @@ pub(super) fn candidate(node: u64, zone: u8, weight: u32) -> Candidate {
     Candidate { node: NodeId(node), zone: zone_name(zone), weight }
 }
 
-fn zone_name(zone: u8) -> shared::id::Name {
+fn zone_name(zone: u8) -> dynamo_types::id::Name {
     format!("z{zone}").parse().unwrap()
 }
 

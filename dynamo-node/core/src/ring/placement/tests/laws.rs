@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_types::id::NodeId;
 use proptest::prelude::*;
-use shared::id::NodeId;
 
 use super::super::{Candidate, Placement, place, rearrange, rearrange_at_most};
 use super::check::{check_constraints, check_order, check_primaries, count, ideal, loads, moves, zones};
@@ -173,7 +173,7 @@ proptest! {
             members.iter().zip(1..).map(|(&(zone, weight), node)| candidate(node, zone, weight)).collect();
         // Placed without regard to zones, so that its lists break the rule.
         let anywhere: Vec<Candidate> = members.iter().map(|member| candidate(member.node.0, 0, 1)).collect();
-        let mut ring = place(&anywhere, shared::token::Partitions::new(16).unwrap(), 5).unwrap();
+        let mut ring = place(&anywhere, dynamo_types::token::Partitions::new(16).unwrap(), 5).unwrap();
         for n in factors {
             let after = rearrange(&ring, &members, n).unwrap();
             check_constraints(&after.ring, &members, n)?;
@@ -208,7 +208,7 @@ proptest! {
         let weights = members.iter().chain(&newcomers).copied();
         let all: Vec<Candidate> =
             weights.zip(0_u64..).map(|(weight, node)| candidate(node, u8::try_from(node % 3).unwrap(), weight)).collect();
-        let before = place(&all[..members.len()], shared::token::Partitions::new(256).unwrap(), 3).unwrap();
+        let before = place(&all[..members.len()], dynamo_types::token::Partitions::new(256).unwrap(), 3).unwrap();
         let gone: BTreeSet<NodeId> = gone.into_iter().filter(|node| node % 3 != 0).map(NodeId).collect();
         let after: Vec<Candidate> = all.into_iter().filter(|member| !gone.contains(&member.node)).collect();
         if zones(&after).len() == 3 {

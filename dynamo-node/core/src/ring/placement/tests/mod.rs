@@ -5,8 +5,8 @@ mod history;
 mod laws;
 mod optimum;
 
-use shared::id::NodeId;
-use shared::token::Partitions;
+use dynamo_types::id::NodeId;
+use dynamo_types::token::Partitions;
 
 use super::*;
 use check::{loads, partners};

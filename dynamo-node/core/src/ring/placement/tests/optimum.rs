@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::id::{Name, NodeId};
+use dynamo_types::id::{Name, NodeId};
 
 use super::super::Candidate;
 use super::check::zone_max;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use shared::id::NodeId;
+use dynamo_types::id::NodeId;
 
 use super::sides::Side;
 use crate::findings::{ClusterSnapshot, Member};

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use shared::id::NodeId;
-use shared::wire::node::PeerLink;
-use shared::wire::status::Liveness;
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::status::Liveness;
 
 use crate::findings::format::abbreviate;
 use crate::findings::{ClusterSnapshot, Diagnosis, Member, Observed};

@@ -1,10 +1,10 @@
 //! Findings on clusters whose zones are 80 ms apart.
 
-use shared::id::NodeId;
-use shared::wire::node::{Outage, OutageKind, PeerLink, PurgeBlocker};
-use shared::wire::repair::{HeldUp, Reaping};
-use shared::wire::status::{DrainStatus, Liveness};
-use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample};
+use dynamo_types::id::NodeId;
+use dynamo_types::wire::node::{Outage, OutageKind, PeerLink, PurgeBlocker};
+use dynamo_types::wire::repair::{HeldUp, Reaping};
+use dynamo_types::wire::status::{DrainStatus, Liveness};
+use dynamo_types::wire::telemetry::{AnswerSample, Histogram, PeerSample};
 
 use crate::findings::sample::{self, NOON_MS, kill_node, report_mut};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
