@@ -62,7 +62,7 @@ impl Exit {
             ClientError::Failed { failure, .. } => Self::of_failure(failure),
             ClientError::NoAnswer { .. } => Self::Unavailable,
             ClientError::OutcomeUnknown { .. } => Self::Unknown,
-            ClientError::Endpoint(_) | ClientError::Strange { .. } | ClientError::NoRandomness(_) => {
+            ClientError::Endpoint(_) | ClientError::UnexpectedResponse { .. } | ClientError::NoRandomness(_) => {
                 Self::Other
             }
         }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use dynamo_cli::{Candidate, CompletionContext, environment, script};
-use dynamo_client::acquaintances::Acquaintances;
+use dynamo_client::peer_cache::PeerCache;
 use dynamo_client::findings::{Criteria, Viewpoint};
 use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
@@ -178,7 +178,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     let (name, profile) = profiles.choose(cli.profile.as_ref()).map_err(ClientError::from)?;
     let poller = Poller::open(&profile).await?;
     let last_seen =
-        Acquaintances::of(profile.credentials(Plane::Look).map_err(ClientError::from)?.identity().cluster)
+        PeerCache::of(profile.credentials(Plane::Status).map_err(ClientError::from)?.identity().cluster)
             .last_seen();
     // Use an absolute path, so that copied commands work in any directory.
     let file = cli.config.as_deref().map(|path| std::path::absolute(path).unwrap_or(path.to_owned()));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
-use dynamo_client::acquaintances::Acquaintances;
+use dynamo_client::peer_cache::PeerCache;
 use dynamo_client::{Administrator, Client, Observer, Profile, Profiles, Settings};
 use dynamo_transport::Role;
 use dynamo_types::id::{ClusterId, Name};
@@ -70,8 +70,8 @@ pub enum Origin {
 
 /// The cache of a cluster's member addresses. Disabled in unit tests, which run in parallel and would share
 /// it.
-pub fn peer_cache(cluster: ClusterId) -> Acquaintances {
-    if cfg!(test) { Acquaintances::default() } else { Acquaintances::of(cluster) }
+pub fn peer_cache(cluster: ClusterId) -> PeerCache {
+    if cfg!(test) { PeerCache::default() } else { PeerCache::of(cluster) }
 }
 
 /// A connection to close on exit.
@@ -211,7 +211,7 @@ impl App {
             return Ok(observer.clone());
         }
         let (_, profile) = self.profile()?;
-        let credentials = profile.credentials(Plane::Look)?;
+        let credentials = profile.credentials(Plane::Status)?;
         let peers = peer_cache(credentials.identity().cluster);
         let observer =
             Observer::connect_with(&peers.behind(&profile.addresses), &credentials, &self.settings()).await?;
@@ -224,7 +224,7 @@ impl App {
     /// appear to be down.
     pub fn check_may_monitor(&self) -> Result<(), Stop> {
         let (name, profile) = self.profile()?;
-        if profile.credentials(Plane::Look)?.identity().role != Role::Client {
+        if profile.credentials(Plane::Status)?.identity().role != Role::Client {
             return Ok(());
         }
         let error =
@@ -236,7 +236,7 @@ impl App {
 
     /// Connects for monitoring to `addresses` instead of the profile's.
     pub async fn observer_at(&mut self, addresses: &[String]) -> Result<Observer, Stop> {
-        self.observer_as(Plane::Look, addresses).await
+        self.observer_as(Plane::Status, addresses).await
     }
 
     /// Like [`Self::observer_at`], with the profile's certificate for `plane`.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::{ConflictStream, KnownConflict, Observer, census};
+use dynamo_client::{ConflictStream, KnownConflict, Observer, poll};
 use dynamo_types::wire::conflict::ConflictsAsked;
 
 use crate::app::Origin;
@@ -65,8 +65,8 @@ impl Surveyor {
 
     /// Starts a query of all members, with a shorter timeout for those that their peers consider down.
     pub(crate) fn survey(&self, query: &ConflictsAsked) -> Survey<'_> {
-        let liveness = |node: NodeId| self.view.as_ref().and_then(|view| census::liveness(view, node));
-        let timeout = |node: &NodeId| census::patience(liveness(*node), self.page_timeout);
+        let liveness = |node: NodeId| self.view.as_ref().and_then(|view| poll::liveness(view, node));
+        let timeout = |node: &NodeId| poll::probe_timeout(liveness(*node), self.page_timeout);
         let each: Vec<(SocketAddr, Duration)> =
             self.addresses.iter().copied().zip(self.nodes.iter().map(timeout)).collect();
         Survey { surveyor: self, stream: self.observer.conflicts_of_each(&each, query) }

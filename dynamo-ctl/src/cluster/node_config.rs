@@ -1,6 +1,6 @@
 //! Asks a node for its effective configuration.
 
-use dynamo_client::census::patience;
+use dynamo_client::poll::probe_timeout;
 use dynamo_types::wire::control::FromReport;
 
 use crate::prelude::*;
@@ -12,6 +12,6 @@ pub(crate) async fn fetch<T: FromReport>(
     query: &Query,
     timeout: Duration,
 ) -> Result<T, Problem> {
-    let observer = members.observer().clone().with_timeout(patience(node.liveness, timeout));
+    let observer = members.observer().clone().with_timeout(probe_timeout(node.liveness, timeout));
     observer.fetch(node.address, query).await.map_err(|error| node_error(&node.name, error))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::{Client, ClientError, Observer, census};
+use dynamo_client::{Client, ClientError, Observer, poll};
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::hint::HintsView;
 use dynamo_types::wire::status::Liveness;
@@ -52,7 +52,7 @@ async fn sources(observer: &Observer, site: &Name, local: &[SocketAddr]) -> Resu
         |node: &&NodeView| node.zone != *site && matches!(node.status, Status::Active | Status::Leaving);
     let before: ClusterView = observer.fetch_any(local, &Query::Cluster).await?;
     let remote = || before.nodes.iter().filter(is_remote);
-    let reports = observer.fetch_each::<HintsView>(&census::each(remote(), TIMEOUT), &Query::Hints).await;
+    let reports = observer.fetch_each::<HintsView>(&poll::each(remote(), TIMEOUT), &Query::Hints).await;
     // A firewall may hide a healthy site from this machine, so a local node decides what is reachable.
     let view: ClusterView = observer.fetch_any(local, &Query::Cluster).await?;
     let up = || view.nodes.iter().filter(|node| matches!(node.liveness, None | Some(Liveness::Up)));

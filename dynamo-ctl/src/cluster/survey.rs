@@ -127,7 +127,7 @@ pub(crate) fn with_recovery_hint(app: &App, problem: Problem) -> Problem {
         let hint = expiry_hint(app, &viewpoint, problem.error == NODE_CERTIFICATE_EXPIRED);
         return Problem { hint: hint.or(problem.hint), ..problem };
     }
-    let credentials = app.profile().ok().and_then(|(_, profile)| profile.credentials(Plane::Look).ok());
+    let credentials = app.profile().ok().and_then(|(_, profile)| profile.credentials(Plane::Status).ok());
     let members = credentials.map_or_default(|own| peer_cache(own.identity().cluster).last_seen());
     if members.is_empty() {
         return problem;

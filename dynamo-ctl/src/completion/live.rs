@@ -37,7 +37,7 @@ pub(super) fn ask(
     wanted: Option<&Wanted>,
     timeout: Duration,
 ) -> Option<Names> {
-    let credentials = profile.credentials(Plane::Look).ok()?;
+    let credentials = profile.credentials(Plane::Status).ok()?;
     within(timeout, async {
         // Requests end before the overall deadline, so one unresponsive node does not discard the other responses.
         let settings = Settings { timeout: timeout * 9 / 10, ..Settings::default() };

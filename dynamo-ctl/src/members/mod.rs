@@ -14,7 +14,7 @@ use std::fmt::Display;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Answers, ClientError, Observer, census};
+use dynamo_client::{Answers, ClientError, Observer, poll};
 use dynamo_types::id::NodeId;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, RingView, Status};
@@ -100,7 +100,7 @@ impl Members {
         within: Duration,
         chosen: impl Fn(&NodeView) -> bool,
     ) -> Answers<NodeReport> {
-        self.observer.report_of_each(&census::each(self.members().filter(|node| chosen(node)), within)).await
+        self.observer.report_of_each(&poll::each(self.members().filter(|node| chosen(node)), within)).await
     }
 
     /// Fetches the current transfers of the chosen members. A member that times out yields an error.
@@ -109,7 +109,7 @@ impl Members {
         within: Duration,
         chosen: impl Fn(&NodeView) -> bool,
     ) -> Answers<Vec<Transfer>> {
-        let targets = census::each(self.members().filter(|node| chosen(node)), within);
+        let targets = poll::each(self.members().filter(|node| chosen(node)), within);
         self.observer.transfers_of_each(&targets).await
     }
 
@@ -240,7 +240,7 @@ fn order(answered: Vec<SocketAddr>, queried: &[SocketAddr], view: &ClusterView) 
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::{Attempt, Attempts, Trouble};
+    use dynamo_client::{Attempt, Attempts, AttemptError};
     use dynamo_types::error::Failure;
 
     use super::*;
@@ -265,7 +265,7 @@ mod tests {
     #[test]
     fn unreachable_node_is_not_reported_as_a_cluster_outage() {
         let refused =
-            Attempt { node: "127.0.0.1:7403".into(), trouble: Trouble::Failure(Failure::UnknownBucket) };
+            Attempt { node: "127.0.0.1:7403".into(), cause: AttemptError::Failure(Failure::UnknownBucket) };
         let gone = ClientError::NoNodeReachable { attempts: Attempts(vec![refused]) };
         let problem = node_error("node-3", gone);
         assert_eq!((problem.exit.code(), problem.error.as_str()), (11, "node-3 is unreachable"));

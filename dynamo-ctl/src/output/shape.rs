@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::io;
 
 use clap::Args;
-use dynamo_client::near::near_text;
+use dynamo_client::suggest::near_text;
 use dynamo_types::quantity;
 use serde_json::{Map, Value};
 

@@ -218,7 +218,7 @@ async fn serve_connection(connection: Connection, number: usize, fake: Arc<Mutex
         let Incoming::Ask { payload, responder } = incoming else { continue };
         let mut fake = fake.lock().unwrap();
         responder.answer(match connection.plane() {
-            Plane::Look => {
+            Plane::Status => {
                 let (query, format) = decode_query(connection.protocol(), &payload).unwrap();
                 format.encode(connection.protocol(), fake.query(number, query)).unwrap()
             }

@@ -84,7 +84,7 @@ impl Report {
 
     /// Returns whether another node responded. Releases before protocol 7 get nothing.
     async fn send(&self, address: SocketAddr) -> bool {
-        let Ok(connection) = self.endpoint.dial(address, Plane::Look).await else { return false };
+        let Ok(connection) = self.endpoint.dial(address, Plane::Status).await else { return false };
         if connection.identity().node == self.endpoint.identity().node {
             return false;
         }

@@ -41,7 +41,7 @@ fn plane_name(plane: Plane) -> &'static str {
     match plane {
         Plane::Peer => "peer",
         Plane::Client => "client",
-        Plane::Look => "look",
+        Plane::Status => "look",
         Plane::Admin => "admin",
     }
 }
@@ -75,7 +75,7 @@ async fn serve(accepted: Accepted, server: Arc<ServerContext>, epoch: Epoch) {
     let served = match plane {
         Plane::Peer => return peer::serve(&connection, &server).await,
         // A peer keeps an idle connection for usage queries, which would hold the port of a dropped daemon.
-        Plane::Look => tokio::select! {
+        Plane::Status => tokio::select! {
             () = control::serve(&connection, &server, plane) => return,
             true = was_aborted(&server) => return,
         },

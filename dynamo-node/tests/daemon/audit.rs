@@ -122,7 +122,7 @@ async fn operators_can_page_through_the_log_but_clients_cannot() {
     assert!(first.iter().chain(&second).all(|line| chain.follow(line.text.as_bytes()).is_ok()));
     assert_eq!(page(3).await, []);
 
-    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
+    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Status).await;
     let refused: QueryResult = client.query(&Query::Audit { after: 0, limit: 2 }).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("client")),

@@ -235,7 +235,7 @@ impl Fixture {
 
     /// An operator's status connection to node `n`.
     pub(crate) async fn observer(&self, n: u8) -> Caller {
-        self.caller(n, &Subject::Operator(name("olga")), Plane::Look).await
+        self.caller(n, &Subject::Operator(name("olga")), Plane::Status).await
     }
 
     /// Bootstraps a cluster of waiting nodes through the first of them.

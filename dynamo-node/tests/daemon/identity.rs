@@ -49,7 +49,7 @@ async fn unauthorised_connections_are_rejected_and_counted() {
 async fn client_role_may_read_identity_but_not_status() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
-    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
+    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Status).await;
     assert_eq!(client.whoami().await.name.as_str(), "node-1");
     let refused: QueryResult = client.query(&Query::Status).await;
     assert!(

@@ -96,7 +96,7 @@ async fn each_role_may_send_only_its_requests_in_old_and_current_form() {
         ("node", node_subject(2)),
         ("client", Subject::Client(name("carl"))),
     ] {
-        let caller = fixture.caller(1, &subject, Plane::Look).await;
+        let caller = fixture.caller(1, &subject, Plane::Status).await;
         for (roles, action, queries) in matrix() {
             let expected = (!roles.contains(role))
                 .then(|| format!("{action} requires the {roles} role; the certificate's role is {role}"));

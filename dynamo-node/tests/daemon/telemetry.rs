@@ -161,14 +161,14 @@ async fn paused_process_leaves_a_gap() {
 async fn client_role_cannot_read_telemetry() {
     let fixture = Fixture::new();
     let _one = fixture.start_single_node().await;
-    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
+    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Status).await;
     let refused = client.query(&Query::Telemetry(EVERYTHING)).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("telemetry")),
         "{refused:?}"
     );
     for subject in [Subject::Admin(name("alice")), Subject::Operator(name("olga"))] {
-        let page = ask(&fixture.caller(1, &subject, Plane::Look).await, EVERYTHING).await;
+        let page = ask(&fixture.caller(1, &subject, Plane::Status).await, EVERYTHING).await;
         assert_eq!(page.resolution, Resolution::Second);
     }
 }

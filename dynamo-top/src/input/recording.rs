@@ -134,7 +134,7 @@ impl Header {
     /// The protocol that encodes the responses, or `None` if it is unsupported.
     pub fn protocol(&self) -> Option<Protocol> {
         let (plane, protocol) = Plane::from_alpn(self.wire.as_bytes())?;
-        (plane == Plane::Look).then_some(protocol)
+        (plane == Plane::Status).then_some(protocol)
     }
 }
 
@@ -169,7 +169,7 @@ fn decode<T>(base64: &str, read: impl Fn(&[u8]) -> Result<T, NotAMessage>) -> Re
 }
 
 fn wire_name() -> String {
-    String::from_utf8_lossy(&Plane::Look.alpn(Protocol::NEWEST)).into_owned()
+    String::from_utf8_lossy(&Plane::Status.alpn(Protocol::NEWEST)).into_owned()
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "as `map_err` wants it")]

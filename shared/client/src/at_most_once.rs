@@ -14,7 +14,7 @@ use dynamo_types::wire::rpc::Verb;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::{Client, call, can_fail_over};
-use crate::error::{Attempt, Attempts, ClientError, Trouble, is_site_unavailable};
+use crate::error::{Attempt, Attempts, ClientError, AttemptError, is_site_unavailable};
 use crate::request::call::{Call, Completed, PROBE, deadline_after, final_error};
 use crate::request::route::Candidate;
 
@@ -126,8 +126,8 @@ impl Failover<'_> {
 
     /// A site that every responding node finds unavailable is unlikely to return within a pause.
     fn is_hopeless(&self) -> bool {
-        let mut failures = self.failures.iter().filter_map(|attempt| match &attempt.trouble {
-            Trouble::Failure(failure) => Some(failure),
+        let mut failures = self.failures.iter().filter_map(|attempt| match &attempt.cause {
+            AttemptError::Failure(failure) => Some(failure),
             _ => None,
         });
         self.nodes.is_empty()
@@ -135,6 +135,6 @@ impl Failover<'_> {
     }
 
     fn is_overloaded(&self) -> bool {
-        matches!(self.failures.last(), Some(Attempt { trouble: Trouble::Failure(Failure::Busy { .. }), .. }))
+        matches!(self.failures.last(), Some(Attempt { cause: AttemptError::Failure(Failure::Busy { .. }), .. }))
     }
 }

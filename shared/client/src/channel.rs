@@ -16,7 +16,7 @@ use futures_util::future::{OptionFuture, join};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
-use crate::error::{Attempt, Attempts, ClientError, Trouble};
+use crate::error::{Attempt, Attempts, ClientError, AttemptError};
 use crate::profile::Profile;
 use crate::request::attempt::{is_known_unapplied, too_old};
 use crate::request::call::{deadline_after, final_error};
@@ -41,18 +41,18 @@ pub(crate) struct ChannelError {
 }
 
 impl ChannelError {
-    fn new(address: SocketAddr, trouble: Trouble, maybe_applied: bool) -> Self {
-        Self { attempt: Attempt { node: address.to_string(), trouble }, maybe_applied, reached: true }
+    fn new(address: SocketAddr, cause: AttemptError, maybe_applied: bool) -> Self {
+        Self { attempt: Attempt { node: address.to_string(), cause }, maybe_applied, reached: true }
     }
 
     pub(crate) fn mismatched_response(address: SocketAddr) -> Self {
-        Self::new(address, Trouble::Strange("the response does not match the request".to_owned()), false)
+        Self::new(address, AttemptError::UnexpectedResponse("the response does not match the request".to_owned()), false)
     }
 
     /// The error that the node returned, if any.
     pub(crate) fn failure(&self) -> Option<&Failure> {
-        match &self.attempt.trouble {
-            Trouble::Failure(failure) => Some(failure),
+        match &self.attempt.cause {
+            AttemptError::Failure(failure) => Some(failure),
             _ => None,
         }
     }
@@ -133,7 +133,7 @@ impl Channel {
             Ok(connection) => Ok(Call { address, connection, deadline }),
             Err(error) => Err(ChannelError {
                 reached: false,
-                ..ChannelError::new(address, Trouble::Link(error), false)
+                ..ChannelError::new(address, AttemptError::Link(error), false)
             }),
         }
     }
@@ -152,15 +152,15 @@ impl Call {
         &self,
         encode: impl FnOnce(Protocol) -> Result<Bytes, TooOld>,
     ) -> Result<A, ChannelError> {
-        let failed = |trouble, maybe_applied| ChannelError::new(self.address, trouble, maybe_applied);
+        let failed = |cause, maybe_applied| ChannelError::new(self.address, cause, maybe_applied);
         let protocol = self.connection.protocol();
         let request = encode(protocol).map_err(|error| failed(too_old(error), false))?;
         let response = self.connection.ask(request, self.deadline).await.map_err(|error| {
             let maybe_applied = !is_known_unapplied(&error);
-            failed(Trouble::Link(error), maybe_applied)
+            failed(AttemptError::Link(error), maybe_applied)
         })?;
         let result: Result<A, Failure> = decode_from(protocol, "answer", &response)
-            .map_err(|error| failed(Trouble::Strange(error.to_string()), true))?;
-        result.map_err(|failure| failed(Trouble::Failure(failure), false))
+            .map_err(|error| failed(AttemptError::UnexpectedResponse(error.to_string()), true))?;
+        result.map_err(|failure| failed(AttemptError::Failure(failure), false))
     }
 }

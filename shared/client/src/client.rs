@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use crate::clock::{now_ms, now_us};
 use crate::error::ClientError;
-use crate::near::near;
+use crate::suggest::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
 use crate::profile::{Profile, zone_from_environment};
 use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
@@ -82,7 +82,7 @@ impl Client {
         let candidates = seeds.initial.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
         dispatcher.settings = settings;
-        let FetchedMap { map, has_local_quorums, from } = map.ok_or_else(|| ClientError::Strange {
+        let FetchedMap { map, has_local_quorums, from } = map.ok_or_else(|| ClientError::UnexpectedResponse {
             address: seeds.initial.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
             reason: "the node did not return the cluster map".to_owned(),
         })?;
@@ -580,5 +580,5 @@ pub(crate) fn in_ms(duration: Duration) -> u64 {
 /// The error for a response that does not match its request.
 pub(crate) fn unexpected_response(completed: &Completed) -> ClientError {
     let reason = "the response does not match the request".to_owned();
-    ClientError::Strange { address: completed.from.address, reason }
+    ClientError::UnexpectedResponse { address: completed.from.address, reason }
 }

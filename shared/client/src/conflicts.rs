@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::error::ClientError;
-use crate::look::Observer;
+use crate::status::Observer;
 
 /// The name of [`NodeConflicts`] in release 0.1.
 #[deprecated(note = "renamed to `NodeConflicts`")]

@@ -12,7 +12,7 @@ use dynamo_types::error::{ErrorCode, Failure, Outcome};
 use dynamo_types::id::Name;
 
 use crate::host_port::is_written_well;
-use crate::near::near;
+use crate::suggest::near;
 use crate::profile::ProfileError;
 
 /// The most attempts that an error message lists.
@@ -82,7 +82,7 @@ pub enum ClientError {
     },
     /// A node's response does not match the request.
     #[error("unexpected response from {address}")]
-    Strange {
+    UnexpectedResponse {
         /// The node's address.
         address: SocketAddr,
         /// What is wrong with it.
@@ -109,7 +109,7 @@ impl ClientError {
             Self::Failed { failure, .. } => failure.code(),
             Self::NoAnswer { .. } => "no-answer",
             Self::OutcomeUnknown { .. } => "outcome-unknown",
-            Self::Strange { .. } => "strange-answer",
+            Self::UnexpectedResponse { .. } => "strange-answer",
             Self::NoRandomness(_) => "no-randomness",
         }
     }
@@ -152,7 +152,7 @@ impl ClientError {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };
         let (first, others) = attempts.split_first()?;
         let is_same_failure =
-            matches!(&first.trouble, Trouble::Failure(returned) if without_cause(returned) == *failure);
+            matches!(&first.cause, AttemptError::Failure(returned) if without_cause(returned) == *failure);
         (is_same_failure && others.iter().all(|other| other == first)).then_some(first.node.as_str())
     }
 
@@ -162,8 +162,8 @@ impl ClientError {
         attempts.0.iter().any(|attempt| {
             use LinkError::NotAuthorised;
             matches!(
-                &attempt.trouble,
-                Trouble::Link(NotAuthorised { by: By::Us, cause: Distrust::OutOfDate, .. })
+                &attempt.cause,
+                AttemptError::Link(NotAuthorised { by: By::Us, cause: Distrust::OutOfDate, .. })
             )
         })
     }
@@ -171,7 +171,7 @@ impl ClientError {
     /// A one-line explanation of the cause.
     pub fn cause(&self) -> Option<String> {
         match self {
-            Self::BadAddress { reason, .. } | Self::Strange { reason, .. } => Some(reason.clone()),
+            Self::BadAddress { reason, .. } | Self::UnexpectedResponse { reason, .. } => Some(reason.clone()),
             Self::Endpoint(error) => Some(error.to_string()),
             Self::NoNodeReachable { attempts }
             | Self::NotAuthorised { attempts }
@@ -222,7 +222,7 @@ impl ClientError {
                 "run `dynamo-ctl status` to see which nodes are down, or raise --timeout"
             }
             Self::OutcomeUnknown { .. } => "read the key before writing it again",
-            Self::Strange { .. } => "check that the client and the nodes run compatible versions",
+            Self::UnexpectedResponse { .. } => "check that the client and the nodes run compatible versions",
         };
         Some(hint.to_owned())
     }
@@ -237,8 +237,8 @@ pub(crate) fn without_cause(failure: &Failure) -> Failure {
 
 /// The failure as its node sent it.
 fn with_cause<'a>(failure: &'a Failure, attempts: &'a Attempts) -> &'a Failure {
-    let sent = attempts.0.iter().rev().find_map(|attempt| match &attempt.trouble {
-        Trouble::Failure(sent) if without_cause(sent) == *failure => Some(sent),
+    let sent = attempts.0.iter().rev().find_map(|attempt| match &attempt.cause {
+        AttemptError::Failure(sent) if without_cause(sent) == *failure => Some(sent),
         _ => None,
     });
     sent.unwrap_or(failure)
@@ -294,7 +294,7 @@ fn buckets(near: &[Name], known: &[Name]) -> String {
 
 /// What went wrong at one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Trouble {
+pub enum AttemptError {
     /// The connection failed.
     Link(LinkError),
     /// The node returned an error.
@@ -302,16 +302,16 @@ pub enum Trouble {
     /// The node has not responded for this long, but still may.
     Silent(Duration),
     /// The response is invalid.
-    Strange(String),
+    UnexpectedResponse(String),
 }
 
-impl fmt::Display for Trouble {
+impl fmt::Display for AttemptError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Link(error) => error.fmt(f),
             Self::Failure(failure) => failure.fmt(f),
             Self::Silent(since) => write!(f, "no response for {since:.1?}"),
-            Self::Strange(reason) => write!(f, "invalid response: {reason}"),
+            Self::UnexpectedResponse(reason) => write!(f, "invalid response: {reason}"),
         }
     }
 }
@@ -322,7 +322,7 @@ pub struct Attempt {
     /// The node's name, or its address if the name is unknown.
     pub node: String,
     /// What went wrong.
-    pub trouble: Trouble,
+    pub cause: AttemptError,
 }
 
 /// The failed attempts of a request, in order of failure.
@@ -333,10 +333,10 @@ impl fmt::Display for Attempts {
     /// One line, without duplicates.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown: Vec<String> = Vec::new();
-        for Attempt { node, trouble } in &self.0 {
-            let trouble = trouble.to_string();
+        for Attempt { node, cause } in &self.0 {
+            let cause = cause.to_string();
             // Connection errors already include the address.
-            let line = if trouble.contains(node) { trouble } else { format!("{node}: {trouble}") };
+            let line = if cause.contains(node) { cause } else { format!("{node}: {cause}") };
             if !shown.contains(&line) {
                 shown.push(line);
             }
@@ -351,18 +351,18 @@ impl fmt::Display for Attempts {
 mod tests {
     use super::*;
 
-    fn attempt(node: &str, trouble: Trouble) -> Attempt {
-        Attempt { node: node.into(), trouble }
+    fn attempt(node: &str, cause: AttemptError) -> Attempt {
+        Attempt { node: node.into(), cause }
     }
 
     #[test]
     fn duplicate_attempts_are_shown_once() {
         let failure = Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 };
-        let silent = Trouble::Silent(Duration::from_secs(1));
+        let silent = AttemptError::Silent(Duration::from_secs(1));
         let attempts = Attempts(vec![
-            attempt("n1", Trouble::Failure(failure.clone())),
+            attempt("n1", AttemptError::Failure(failure.clone())),
             attempt("n2", silent.clone()),
-            attempt("n1", Trouble::Failure(failure)),
+            attempt("n1", AttemptError::Failure(failure)),
         ]);
         let shown = "n1: quorum not met: 1 of 2 required replicas responded; n2: no response for 1.0s";
         assert_eq!(attempts.to_string(), shown);
@@ -370,7 +370,7 @@ mod tests {
 
     #[test]
     fn only_the_latest_attempts_are_shown() {
-        let silent = Trouble::Silent(Duration::from_secs(1));
+        let silent = AttemptError::Silent(Duration::from_secs(1));
         let attempts = Attempts((1..=8).map(|n| attempt(&format!("n{n}"), silent.clone())).collect());
         let shown = attempts.to_string();
         assert!(shown.starts_with("n3: ") && shown.ends_with("(and 2 earlier)"), "{shown}");

@@ -212,7 +212,7 @@ async fn serve_connection(connection: Connection, number: usize, shared: Arc<Sha
                     connection.close("the test says so");
                 }
             }
-            Plane::Look => {
+            Plane::Status => {
                 let (query, format) = decode_query(protocol, &payload).unwrap();
                 match (shared.look.lock().unwrap())(number, query) {
                     Some(result) => responder.answer(format.encode(protocol, result).unwrap()),

@@ -11,7 +11,7 @@ use dynamo_types::wire::usage::{KeySize, LargestKeysQuery};
 use tokio::task::JoinSet;
 
 use crate::error::ClientError;
-use crate::look::Observer;
+use crate::status::Observer;
 use crate::request::call::failed;
 
 const CONCURRENT_PAGES: usize = 6;

@@ -50,15 +50,15 @@
 //!
 //! | Task | Modules |
 //! |---|---|
-//! | Connect | [`profile`], [`settings`], [`address`], [`acquaintances`] (peer cache) |
+//! | Connect | [`profile`], [`settings`], [`address`], [`peer_cache`] |
 //! | Read and write | [`client`], [`options`], [`update`], [`batch`], [`error`] |
 //! | Counters, sets and maps | [`types`] |
 //! | Compare and swap, count exactly, lock | [`conditional`] |
 //! | List keys and conflicts | [`keys`], [`conflicts`] |
-//! | Query status | [`look`] (one node), [`census`] (all nodes) |
+//! | Query status | [`status`] (one node), [`poll`] (all nodes) |
 //! | Diagnose | [`health`], [`findings`], [`zones`], [`trace`] |
 //! | Change the cluster | [`admin`] |
-//! | Build command-line tools | [`near`] (name suggestions), [`shell`] (quoting) |
+//! | Build command-line tools | [`suggest`] (name suggestions), [`shell`] (quoting) |
 //!
 //! # Stability
 //!
@@ -68,12 +68,12 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 #![warn(missing_docs)]
 
-pub mod acquaintances;
+pub mod peer_cache;
 pub mod address;
 pub mod admin;
 mod at_most_once;
 pub mod batch;
-pub mod census;
+pub mod poll;
 mod channel;
 pub mod client;
 pub mod clients;
@@ -89,8 +89,8 @@ pub mod health;
 mod host_port;
 pub mod keys;
 pub mod largest;
-pub mod look;
-pub mod near;
+pub mod status;
+pub mod suggest;
 #[doc(hidden)]
 pub mod node_bundle;
 #[doc(hidden)]
@@ -117,9 +117,9 @@ pub use batch::BatchWrite;
 pub use client::Client;
 pub use conditional::{Conditional, ConditionalOptions};
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
-pub use error::{Attempt, Attempts, ClientError, Trouble};
+pub use error::{Attempt, Attempts, ClientError, AttemptError};
 pub use keys::{KeyStream, PartitionMissing, ScanOptions};
-pub use look::{Answers, Observer};
+pub use status::{Answers, Observer};
 pub use options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
 pub use profile::{Pair, Profile, ProfileError, Profiles};
 pub use settings::Settings;
@@ -141,7 +141,7 @@ pub use dynamo_types::wire::trace::Trace;
 // Monitoring and administration use most other types of these two crates.
 pub use dynamo_types::wire::rpc::Origin;
 #[expect(deprecated, reason = "programs of release 0.1 find them here")]
-pub use {conflicts::Told, look::Looker};
+pub use {conflicts::Told, status::Looker};
 pub use {dynamo_transport as transport, dynamo_types as shared};
 
 /// Compiles the manual's example as a doctest.

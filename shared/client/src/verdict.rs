@@ -9,7 +9,7 @@ use serde::{Serialize, Serializer};
 /// One request in this many may miss the target.
 const ONE_MISS_IN: u64 = 1_000;
 
-/// Trouble is over after this long without a miss or a stall.
+/// AttemptError is over after this long without a miss or a stall.
 pub const CALM_MS: u64 = 10_000;
 
 /// The verdict in one word, from best to worst.

@@ -68,21 +68,21 @@ pub enum Plane {
     /// Data requests: get, put, delete and key listings.
     Client,
     /// Read-only status and telemetry.
-    Look,
+    Status,
     /// Requests that change the cluster.
     Admin,
 }
 
 impl Plane {
     /// All planes.
-    pub const ALL: [Self; 4] = [Self::Peer, Self::Client, Self::Look, Self::Admin];
+    pub const ALL: [Self; 4] = [Self::Peer, Self::Client, Self::Status, Self::Admin];
 
     /// The TLS ALPN identifier for this plane and protocol version.
     pub fn alpn(self, protocol: Protocol) -> Vec<u8> {
         let plane = match self {
             Self::Peer => "peer",
             Self::Client => "client",
-            Self::Look => "look",
+            Self::Status => "look",
             Self::Admin => "admin",
         };
         format!("dynamo-{plane}/{protocol}").into_bytes()
@@ -153,7 +153,7 @@ mod tests {
                 assert_eq!(Plane::from_alpn(&plane.alpn(protocol)), Some((plane, protocol)));
             }
         }
-        assert_eq!(Plane::from_alpn(b"dynamo-look/1"), Some((Plane::Look, Protocol::FIRST)));
+        assert_eq!(Plane::from_alpn(b"dynamo-look/1"), Some((Plane::Status, Protocol::FIRST)));
         assert_eq!(Plane::from_alpn(b"dynamo-look/999"), None);
         assert_eq!(Plane::from_alpn(b"h3"), None);
     }

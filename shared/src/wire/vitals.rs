@@ -127,7 +127,7 @@ pub struct Episode {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EpisodeKind {
     /// The process was stalled or suspended.
-    Standstill,
+    Pause,
     /// The node was rebuilding lost data.
     Refill(Loss),
     /// The node rejected writes.

@@ -31,7 +31,7 @@ impl Bootstrap {
     pub(super) async fn find(app: &mut App, file: &ClusterFile) -> Result<Option<Self>, Stop> {
         let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
         // An invalid profile is reported as such, not as silent nodes.
-        app.profile()?.1.credentials(Plane::Look)?;
+        app.profile()?.1.credentials(Plane::Status)?;
         loop {
             if Members::find_within(app, STATUS_TIMEOUT).await.is_ok() {
                 return Ok(None);

@@ -1,6 +1,6 @@
 //! Reports a completed backup to the nodes, for their audit logs and for monitoring.
 
-use dynamo_client::census::patience;
+use dynamo_client::poll::probe_timeout;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::node::BackupRecord;
 use futures_util::future::join_all;
@@ -23,7 +23,7 @@ pub(super) async fn announce(app: &mut App, members: &Members, manifest: &Manife
     let observer = app.observer_as(Plane::Client, &addresses).await;
     let notify = async |node: &NodeView| {
         let Ok(observer) = &observer else { return false };
-        let observer = observer.clone().with_timeout(patience(node.liveness, TIMEOUT));
+        let observer = observer.clone().with_timeout(probe_timeout(node.liveness, TIMEOUT));
         observer.query(node.address, &Query::BackupCompleted(record)).await.is_ok()
     };
     let is_recorded = join_all(members.members().map(notify)).await.contains(&true);

@@ -147,7 +147,7 @@ async fn profile_nodes(observer: &Observer) -> Vec<(SocketAddr, Whoami)> {
 
 fn by_name(name: &str, listed: &[(SocketAddr, Whoami)]) -> Result<(SocketAddr, Whoami), Problem> {
     listed.iter().find(|(_, whoami)| whoami.name.as_str() == name).cloned().ok_or_else(|| {
-        let near = dynamo_client::near::near(name, listed.iter().map(|(_, whoami)| &whoami.name));
+        let near = dynamo_client::suggest::near(name, listed.iter().map(|(_, whoami)| &whoami.name));
         let unknown = Problem::new(
             Exit::NotFound,
             "unknown-node",

@@ -6,7 +6,7 @@ mod report;
 use std::collections::BTreeMap;
 
 use clap::ValueEnum;
-use dynamo_client::census;
+use dynamo_client::poll;
 use dynamo_client::verdict::{Reason, Verdicts};
 use dynamo_client::zones::{Observation, Topology};
 use dynamo_types::quorum::Quorum;
@@ -97,7 +97,7 @@ impl Subcommand for Latency {
         let to_ms = now_ms();
         let from_ms = to_ms.saturating_sub(in_ms(self.since));
         let since = Since { resolution, start: Start::Time(from_ms) };
-        let response = members.observer().memory_of_each(&census::each(&nodes, timeout), since).await;
+        let response = members.observer().memory_of_each(&poll::each(&nodes, timeout), since).await;
         let mut silent = Vec::new();
         let mut histories = Vec::new();
         for (node, response) in nodes.into_iter().zip(response) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::near::near;
+use dynamo_client::suggest::near;
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::replication::PlanQuery;

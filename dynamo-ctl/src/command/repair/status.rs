@@ -1,6 +1,6 @@
 //! `repair status`: shows repair progress and what blocks tombstone collection.
 
-use dynamo_client::census;
+use dynamo_client::poll;
 
 use crate::cluster::partial::partial_failure;
 use crate::output::fitted;
@@ -34,7 +34,7 @@ impl Subcommand for RepairStatus {
         let map = members.map().await?;
         let mut nodes: Vec<_> = members.members().cloned().collect();
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
-        let answers = members.observer().repair_of_each(&census::each(&nodes, timeout)).await;
+        let answers = members.observer().repair_of_each(&poll::each(&nodes, timeout)).await;
         let mut items = Vec::new();
         let mut silent = Vec::new();
         for (node, (_, answer)) in nodes.iter().zip(answers) {

@@ -1,6 +1,6 @@
 //! `status --from`: shows each node's own view of its peers, and its metadata version.
 
-use dynamo_client::{ClientError, census};
+use dynamo_client::{ClientError, poll};
 use dynamo_types::wire::cluster::{ClusterView, NodeView};
 use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::status::Liveness;
@@ -22,7 +22,7 @@ pub(super) async fn run(
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let observers: Vec<NodeView> =
         if from.to_string() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
-    let answers = members.observer().report_of_each(&census::each(&observers, timeout)).await;
+    let answers = members.observer().report_of_each(&poll::each(&observers, timeout)).await;
     let observations: Vec<Observation> = observers
         .iter()
         .zip(answers)

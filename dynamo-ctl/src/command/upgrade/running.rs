@@ -1,6 +1,6 @@
 //! Which release each member runs.
 
-use dynamo_client::{ClientError, census};
+use dynamo_client::{ClientError, poll};
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::cluster::{NodeView, Program};
 
@@ -14,7 +14,7 @@ pub(super) type MemberRelease = (NodeView, Result<Program, String>);
 pub(super) async fn releases(app: &App, members: &Members) -> Vec<MemberRelease> {
     let mut nodes: Vec<NodeView> = members.members().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
-    let answers = members.observer().whoami_of_each(&census::each(&nodes, app.timeout())).await;
+    let answers = members.observer().whoami_of_each(&poll::each(&nodes, app.timeout())).await;
     let running = nodes.into_iter().zip(answers).map(|(node, (_, answer))| {
         let silent = |error: ClientError| error.cause().unwrap_or_else(|| error.to_string());
         (node, answer.map(|whoami| whoami.release()).map_err(silent))

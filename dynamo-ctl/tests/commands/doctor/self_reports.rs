@@ -1,4 +1,4 @@
-//! Trouble that nodes report themselves: failing operations, differing services, and the causes of client errors.
+//! AttemptError that nodes report themselves: failing operations, differing services, and the causes of client errors.
 
 use std::fs;
 use std::io::{Read, Write};

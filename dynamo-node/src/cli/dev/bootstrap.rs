@@ -60,7 +60,7 @@ async fn connect(profile: &Profile, addresses: &[String]) -> Result<Observer, De
     // Enough for a handshake at the highest latency between zones.
     settings.link.handshake_timeout = Duration::from_secs(2);
     settings.link.back_off_max = Duration::from_millis(200);
-    let observer = Observer::connect_with(addresses, &profile.credentials(Plane::Look)?, &settings).await;
+    let observer = Observer::connect_with(addresses, &profile.credentials(Plane::Status)?, &settings).await;
     Ok(observer.map_err(|error| not_initialised(&error))?.with_timeout(REQUEST_TIMEOUT))
 }
 

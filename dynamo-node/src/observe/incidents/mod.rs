@@ -116,7 +116,7 @@ impl Monitor {
         let from_ms = std::mem::replace(&mut self.awake_ms, ms(now));
         if from_ms > 0 && ms(now).saturating_sub(from_ms) >= PAUSE_THRESHOLD_MS {
             self.resumed_ms = ms(now);
-            self.add(EpisodeKind::Standstill, from_ms, Some(ms(now)));
+            self.add(EpisodeKind::Pause, from_ms, Some(ms(now)));
         }
     }
 

@@ -98,7 +98,7 @@ impl Sources {
         timeout: Duration,
     ) -> Option<T> {
         let deadline = Instant::now() + timeout;
-        let connection = self.peers.connection(address, Plane::Look, deadline).await.ok()?;
+        let connection = self.peers.connection(address, Plane::Status, deadline).await.ok()?;
         let query = encode_query(connection.protocol(), query).ok()?;
         // The peer may have restarted, and the next attempt should not wait for the idle timeout.
         let answer =

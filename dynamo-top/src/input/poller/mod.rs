@@ -8,7 +8,7 @@ pub mod wall_clock;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::acquaintances::Acquaintances;
+use dynamo_client::peer_cache::PeerCache;
 use dynamo_client::observe::{self, Answer, Collector, Focus};
 use dynamo_client::{ClientError, Key, Name, Observer, Profile, Settings};
 use dynamo_types::wire::Plane;
@@ -73,11 +73,11 @@ pub struct Poller {
 impl Poller {
     /// Creates a poller for the profile's cluster. Connections are opened lazily.
     pub async fn open(profile: &Profile) -> Result<Self, ClientError> {
-        let credentials = profile.credentials(Plane::Look)?;
+        let credentials = profile.credentials(Plane::Status)?;
         let mut settings = Settings::default();
         // Detect a restarted node within a second or two.
         settings.link.back_off_max = Duration::from_secs(1);
-        let peer_cache = Acquaintances::of(credentials.identity().cluster);
+        let peer_cache = PeerCache::of(credentials.identity().cluster);
         let observer =
             Observer::connect_with(&peer_cache.behind(&profile.addresses), &credentials, &settings).await?;
         Ok(Self {

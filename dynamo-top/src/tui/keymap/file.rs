@@ -15,7 +15,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use dynamo_client::near::near;
+use dynamo_client::suggest::near;
 use dynamo_transport::files;
 use dynamo_types::id::Name;
 use etcetera::BaseStrategy;

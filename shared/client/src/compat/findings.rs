@@ -6,7 +6,7 @@ use std::fmt;
 use std::str::FromStr;
 
 pub use super::facts::Facts;
-use crate::acquaintances::LastSeen;
+use crate::peer_cache::LastSeen;
 use crate::findings::checkup::Checkup;
 use crate::findings::codes::{NotACode, find_code};
 use crate::findings::thresholds::Knob;

@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 
 use crate::admin::Administrator;
 use crate::error::ClientError;
-use crate::look::{Answers, Observer};
+use crate::status::{Answers, Observer};
 
 /// The name of [`Observer`] in release 0.1.
 #[deprecated(note = "renamed to `Observer`")]
@@ -42,7 +42,7 @@ impl Observer {
     }
 
     /// Like [`Self::ask_each`], but converts each response with `read`. If that returns `None`, the result is
-    /// [`ClientError::Strange`].
+    /// [`ClientError::UnexpectedResponse`].
     pub async fn each_of<T>(
         &self,
         targets: &[(SocketAddr, Duration)],
@@ -51,7 +51,7 @@ impl Observer {
     ) -> Answers<T> {
         let unexpected_response = |address| {
             let reason = "the response does not match the request".to_owned();
-            ClientError::Strange { address, reason }
+            ClientError::UnexpectedResponse { address, reason }
         };
         let answers = self.ask_each(targets, look).await.into_iter();
         answers

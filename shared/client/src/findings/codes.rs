@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 pub use crate::compat::findings::Code;
-use crate::near::near_text;
+use crate::suggest::near_text;
 
 macro_rules! checks {
     ($($variant:ident $name:literal: $meaning:literal, $look:literal, $fix:literal;)+) => {

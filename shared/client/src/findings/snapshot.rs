@@ -24,7 +24,7 @@ use dynamo_types::wire::vitals::{Absentee, Episode, EpisodeKind};
 use super::facts::{AuthorityFacts, Background, CertificateFacts, Recent};
 pub(crate) use super::rules::clock_skew::Offset;
 use super::{Criteria, Viewpoint, remedy};
-use crate::acquaintances::LastSeen;
+use crate::peer_cache::LastSeen;
 use crate::health::sites::Sites;
 use crate::health::{Demand, PartitionHealth, Presence, Quorums, is_cut_off};
 use crate::zones::{Observation, Topology};

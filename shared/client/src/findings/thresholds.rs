@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::units::Unit;
 pub use crate::compat::findings::{KNOBS, Thresholds};
-use crate::near::near_text;
+use crate::suggest::near_text;
 
 /// The definition of one threshold.
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::facts::{AuthorityFacts, CertificateFacts};
-use crate::acquaintances::LastSeen;
+use crate::peer_cache::LastSeen;
 use crate::shell::quoted;
 
 /// The local state of the host that runs the diagnosis.

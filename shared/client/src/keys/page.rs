@@ -9,7 +9,7 @@ use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Client, unexpected_response};
-use crate::error::{ClientError, Trouble};
+use crate::error::{ClientError, AttemptError};
 use crate::request::call::{Completed, failed};
 use crate::request::route::Candidate;
 
@@ -125,5 +125,5 @@ pub(crate) fn is_transient(error: &ClientError) -> bool {
 /// Whether a node was too old for the request, which is the only reason for refusing a scan.
 pub(super) fn hit_old_node(error: &ClientError) -> bool {
     let ClientError::Failed { attempts, .. } = error else { return false };
-    attempts.0.iter().any(|attempt| matches!(&attempt.trouble, Trouble::Failure(failure) if failure.kind() == ErrorCode::Refused))
+    attempts.0.iter().any(|attempt| matches!(&attempt.cause, AttemptError::Failure(failure) if failure.kind() == ErrorCode::Refused))
 }

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 use super::Collector;
 use super::schedule::{Focus, Request, Schedule, Topic};
-use crate::look::Observer;
+use crate::status::Observer;
 
 const DETAILS: [Topic; 3] = [Topic::MemberDetails, Topic::ClusterDetails, Topic::Conflicts];
 

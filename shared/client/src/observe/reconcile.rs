@@ -26,7 +26,7 @@ pub(super) type Reports = BTreeMap<NodeId, (u64, Observed)>;
 
 /// The time of the node's last start, or the end of its last stall.
 fn running_since_ms(at_ms: u64, report: &Observed) -> u64 {
-    let stalls = report.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
+    let stalls = report.episodes().filter(|episode| episode.kind == EpisodeKind::Pause);
     stalls.filter_map(|episode| episode.until_ms).fold(at_ms.saturating_sub(report.uptime_ms), u64::max)
 }
 

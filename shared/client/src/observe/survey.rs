@@ -16,12 +16,12 @@ use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS, SERVICE};
 use super::schedule::telemetry;
 use super::source::DISK_SAMPLES;
 use super::{Collector, NOTICED_MS};
-use crate::census;
+use crate::poll;
 use crate::clock::now_ms;
 use crate::error::ClientError;
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::viewpoint::summary;
-use crate::look::{Answers, Observer};
+use crate::status::{Answers, Observer};
 
 /// A request and its timed response.
 struct Exchange {
@@ -44,7 +44,7 @@ impl Collector {
         within: Duration,
     ) -> Result<Answers<NodeReport>, ClientError> {
         let began_ms = now_ms();
-        let targets = census::each(members, within);
+        let targets = poll::each(members, within);
         let (map, ring, mut statuses) = tokio::join!(
             observer.map_of_any(order),
             observer.ring_of_any(order),

@@ -170,7 +170,7 @@ impl Profile {
     pub fn pair_for(&self, plane: Plane) -> Result<&Pair, ProfileError> {
         let (wanted, roles): (_, &'static [Role]) = match plane {
             Plane::Client => ("reading and writing data", &[Role::Client, Role::Admin]),
-            Plane::Look => ("reading cluster status", &[Role::Operator, Role::Admin, Role::Client]),
+            Plane::Status => ("reading cluster status", &[Role::Operator, Role::Admin, Role::Client]),
             Plane::Admin => ("changing the cluster", &[Role::Admin]),
             Plane::Peer => ("replicating", &[Role::Node]),
         };
@@ -535,10 +535,10 @@ mod tests {
         let all = Profile { operator: Some(pair("operator")), client: Some(pair("client")), ..profile() };
         let pair_for = |profile: &Profile, plane| profile.pair_for(plane).ok().cloned();
         assert_eq!(pair_for(&all, Plane::Client), Some(pair("client")));
-        assert_eq!(pair_for(&all, Plane::Look), Some(pair("operator")));
+        assert_eq!(pair_for(&all, Plane::Status), Some(pair("operator")));
         assert_eq!(pair_for(&all, Plane::Admin), Some(pair("admin")));
         let client_only = Profile { admin: None, operator: None, client: Some(pair("client")), ..profile() };
-        assert_eq!(pair_for(&client_only, Plane::Look), Some(pair("client")));
+        assert_eq!(pair_for(&client_only, Plane::Status), Some(pair("client")));
         let error = client_only.pair_for(Plane::Admin).unwrap_err().to_string();
         assert_eq!(error, "the profile has no certificate for changing the cluster: the role must be admin");
     }

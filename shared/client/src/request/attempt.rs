@@ -13,14 +13,14 @@ use dynamo_types::wire::rpc::{Request, Response};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::error::Trouble;
+use crate::error::AttemptError;
 use crate::request::route::Candidate;
 use crate::settings::AttemptTimeouts;
 
 /// Subtracted from the node's timeout, so that its error arrives before the client's deadline.
 const RESPONSE_MARGIN_MAX: Duration = Duration::from_millis(100);
 
-pub(super) type AttemptResult = Result<Response, Trouble>;
+pub(super) type AttemptResult = Result<Response, AttemptError>;
 
 pub(super) struct InFlight {
     pub(super) candidate: Candidate,
@@ -94,11 +94,11 @@ pub(super) async fn dial_and_attempt(
     // The task ends when the set is dropped.
     let mut task = JoinSet::new();
     task.spawn(async move {
-        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
+        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(AttemptError::Link)?;
         attempt(connection, request, deadline, sent).await
     });
     let ended = task.join_next().await.expect("one was spawned");
-    ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
+    ended.unwrap_or_else(|error| Err(AttemptError::UnexpectedResponse(error.to_string())))
 }
 
 /// Sends a request to one node, and waits until it responds or the connection is lost.
@@ -115,13 +115,13 @@ async fn attempt(
     let request = encode_for(protocol, &request).map_err(too_old)?;
     let received = connection.packets_heard();
     sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), received });
-    let answer = connection.ask_without_deadline(request).await.map_err(Trouble::Link)?;
-    decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
+    let answer = connection.ask_without_deadline(request).await.map_err(AttemptError::Link)?;
+    decode_from(protocol, "response", &answer).map_err(|error| AttemptError::UnexpectedResponse(error.to_string()))
 }
 
 /// The node is too old for this request, so nothing was sent.
-pub(crate) fn too_old(error: TooOld) -> Trouble {
-    Trouble::Failure(Failure::Refused { reason: format!("{error}; the request was not sent") })
+pub(crate) fn too_old(error: TooOld) -> AttemptError {
+    AttemptError::Failure(Failure::Refused { reason: format!("{error}; the request was not sent") })
 }
 
 /// Whether the error proves that the request was not executed.

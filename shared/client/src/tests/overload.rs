@@ -50,8 +50,8 @@ async fn people_see_the_cause_and_programs_the_name() {
     let error = put(&client, "cart").await.unwrap_err();
     assert_eq!(error.to_string(), "n1 is overloaded");
     let attempts = error.into_attempts().0;
-    let plain = crate::Trouble::Failure(Failure::Busy { node: "n1".into() });
-    assert!(!attempts.is_empty() && attempts.iter().all(|attempt| attempt.trouble == plain), "{attempts:?}");
+    let plain = crate::AttemptError::Failure(Failure::Busy { node: "n1".into() });
+    assert!(!attempts.is_empty() && attempts.iter().all(|attempt| attempt.cause == plain), "{attempts:?}");
 
     client.keep_overload_causes();
     let error = put(&client, "cart").await.unwrap_err();

@@ -1,7 +1,7 @@
 //! The released types of `dynamo-client`.
 
-mod acquaintances {
-    use dynamo_client::acquaintances::LastSeen;
+mod peer_cache {
+    use dynamo_client::peer_cache::LastSeen;
     use dynamo_types::id::Name;
     use std::net::SocketAddr;
 
@@ -26,7 +26,7 @@ mod conflicts {
 }
 
 mod error {
-    use dynamo_client::error::{Attempt, Attempts, ClientError, Trouble};
+    use dynamo_client::error::{Attempt, Attempts, ClientError, AttemptError};
     use dynamo_client::profile::ProfileError;
     use dynamo_transport::error::LinkError;
     use dynamo_types::error::Failure;
@@ -39,11 +39,11 @@ mod error {
         NoNodeReachable { attempts: Attempts }, NotAuthorised { attempts: Attempts },
         UnknownBucket { name: Name, near: Vec<Name>, known: Vec<Name> },
         Failed { failure: Failure, attempts: Attempts }, NoAnswer { attempts: Attempts },
-        OutcomeUnknown { attempts: Attempts }, Strange { address: SocketAddr, reason: String },
+        OutcomeUnknown { attempts: Attempts }, UnexpectedResponse { address: SocketAddr, reason: String },
         NoRandomness(getrandom::Error),
     }}
-    released! { enum Trouble { Link(LinkError), Failure(Failure), Silent(Duration), Strange(String) }}
-    released! { struct Attempt { node: String, trouble: Trouble }}
+    released! { enum AttemptError { Link(LinkError), Failure(Failure), Silent(Duration), UnexpectedResponse(String) }}
+    released! { struct Attempt { node: String, cause: AttemptError }}
     released!(struct Attempts(Vec<Attempt>));
 }
 
@@ -160,7 +160,7 @@ mod findings_units {
 }
 
 mod findings_viewpoint {
-    use dynamo_client::acquaintances::LastSeen;
+    use dynamo_client::peer_cache::LastSeen;
     use dynamo_client::findings::facts::{AuthorityFacts, CertificateFacts};
     use dynamo_client::findings::viewpoint::Viewpoint;
     use dynamo_types::id::NodeId;

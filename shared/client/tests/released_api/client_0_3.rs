@@ -50,9 +50,9 @@ mod batch {
     }}
 }
 
-mod census {
-    use dynamo_client::census::Remembered;
-    use dynamo_client::look::{Answers, Observer};
+mod poll {
+    use dynamo_client::poll::Remembered;
+    use dynamo_client::status::{Answers, Observer};
     use dynamo_types::wire::look::{Look, NodeStatus, Seen, Whoami};
     use dynamo_types::wire::operation::Transfer;
     use dynamo_types::wire::repair::RepairStatus;
@@ -130,7 +130,7 @@ mod conditional {
 
 mod conflicts {
     use dynamo_client::conflicts::ConflictStream;
-    use dynamo_client::look::Observer;
+    use dynamo_client::status::Observer;
     use dynamo_types::wire::conflict::ConflictsAsked;
     use std::net::SocketAddr;
     use std::time::Duration;
@@ -201,7 +201,7 @@ mod largest {
 
 mod look {
     use dynamo_client::error::ClientError;
-    use dynamo_client::look::{Answers, Observer};
+    use dynamo_client::status::{Answers, Observer};
     use dynamo_client::profile::Profile;
     use dynamo_client::settings::Settings;
     use dynamo_transport::credentials::Credentials;

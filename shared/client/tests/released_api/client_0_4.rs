@@ -70,7 +70,7 @@ mod findings {
 }
 
 mod look {
-    use dynamo_client::look::Observer;
+    use dynamo_client::status::Observer;
     use std::net::SocketAddr;
 
     released! { impl Observer {

@@ -488,7 +488,7 @@ mod vitals {
     released! { struct Absentee { node: NodeId, heard_ms: u64, machine: Option<Machine> }}
     released! { struct Episode { kind: EpisodeKind, from_ms: u64, until_ms: Option<u64> }}
     released! { enum EpisodeKind {
-        Standstill, Refill(Loss), RefusedWrites, SlowDisk, Restart { node: NodeId, was_stopped: bool },
+        Pause, Refill(Loss), RefusedWrites, SlowDisk, Restart { node: NodeId, was_stopped: bool },
     }}
     released! { struct DiskReading { at_ms: u64, free_bytes: u64, used_bytes: u64 }}
 }

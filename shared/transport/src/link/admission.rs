@@ -150,7 +150,7 @@ fn role_error(role: Role, plane: Plane) -> String {
     let restriction = match plane {
         Plane::Peer => "only nodes may replicate",
         Plane::Client => "only admin and client certificates may read or write data",
-        Plane::Look => "it may not read cluster status",
+        Plane::Status => "it may not read cluster status",
         Plane::Admin => "only admin certificates may change the cluster",
     };
     format!("the certificate's role is {role}: {restriction}")

@@ -56,13 +56,13 @@ impl Role {
         Self::ALL.into_iter().find(|role| role.as_str() == name)
     }
 
-    /// Whether this role may connect to a plane. Every role may use [`Plane::Look`], where the server must
+    /// Whether this role may connect to a plane. Every role may use [`Plane::Status`], where the server must
     /// restrict a client to its own requests.
     pub fn may_use(self, plane: Plane) -> bool {
         match plane {
             Plane::Peer => self == Self::Node,
             Plane::Client => matches!(self, Self::Admin | Self::Client),
-            Plane::Look => true,
+            Plane::Status => true,
             Plane::Admin => self == Self::Admin,
         }
     }

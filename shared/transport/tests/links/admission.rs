@@ -114,7 +114,7 @@ async fn alert(dialled: Result<(quinn::Endpoint, quinn::Connection), ConnectionE
 async fn rejects_client_without_certificate() {
     let authority = authority(1);
     let node = node(&authority);
-    let dialled = dial_raw(&authority, None, &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
+    let dialled = dial_raw(&authority, None, &Plane::Status.alpn(Protocol::FIRST), node.local_addr()).await;
     assert_eq!(alert(dialled).await, 116, "certificate_required");
     eventually(|| node.counters().refused_no_certificate, 1).await;
 }
@@ -148,11 +148,11 @@ async fn disconnect_is_not_a_rejection() {
     let node = node(&authority);
     let issued = authority.issue(&subject(Role::Admin), long()).unwrap();
     let dialled =
-        dial_raw(&authority, Some(&issued), &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
+        dial_raw(&authority, Some(&issued), &Plane::Status.alpn(Protocol::FIRST), node.local_addr()).await;
     let (endpoint, connection) = dialled.unwrap();
     connection.close(0_u8.into(), b"");
     endpoint.wait_idle().await;
-    let _ = dial_raw(&authority, None, &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
+    let _ = dial_raw(&authority, None, &Plane::Status.alpn(Protocol::FIRST), node.local_addr()).await;
     let report = node.next_turned_away().await.unwrap();
     assert!(report.reason.contains("peer sent no certificates"), "{}", report.reason);
 }
@@ -171,7 +171,7 @@ async fn a_certificate_of_another_authority_is_refused_by_either_end() {
     let ours = authority(1);
     let theirs = authority(1);
     let node = node(&ours);
-    let stranger = tool(&theirs, Role::Admin).dial(node.local_addr(), Plane::Look).await.unwrap_err();
+    let stranger = tool(&theirs, Role::Admin).dial(node.local_addr(), Plane::Status).await.unwrap_err();
     assert!(
         matches!(stranger, LinkError::NotAuthorised { by: By::Us, cause: Distrust::OtherAuthority, .. }),
         "{stranger}"
@@ -182,7 +182,7 @@ async fn a_certificate_of_another_authority_is_refused_by_either_end() {
     let trusting =
         Credentials::from_pem(&both, &issued.certificate_pem, &issued.key_pem, &Clock::system()).unwrap();
     let trusting = Endpoint::dialer(&trusting, Settings::default()).unwrap();
-    let refused = trusting.dial(node.local_addr(), Plane::Look).await.unwrap_err();
+    let refused = trusting.dial(node.local_addr(), Plane::Status).await.unwrap_err();
     assert!(
         matches!(refused, LinkError::NotAuthorised { by: By::Them, cause: Distrust::OtherAuthority, .. }),
         "{refused}"
@@ -273,7 +273,7 @@ async fn rejects_trusted_certificates_with_invalid_identities() {
         (vec!["dynamo://00000000000000000000000000000002/admin/a"], "this is cluster 0000"),
     ] {
         let issued = forged(&authority, &uris);
-        let alpn = Plane::Look.alpn(Protocol::FIRST);
+        let alpn = Plane::Status.alpn(Protocol::FIRST);
         let (_endpoint, connection) =
             dial_raw(&authority, Some(&issued), &alpn, node.local_addr()).await.unwrap();
         match connection.closed().await {
@@ -327,7 +327,7 @@ async fn enforces_connection_and_handshake_limits() {
     let first = tool(&authority, Role::Client);
     let other = tool(&authority, Role::Client);
     let held = first.dial(node.local_addr(), Plane::Client).await.unwrap();
-    let error = first.dial(node.local_addr(), Plane::Look).await.unwrap_err();
+    let error = first.dial(node.local_addr(), Plane::Status).await.unwrap_err();
     assert!(error.to_string().ends_with("is unreachable: too many connections"), "{error}");
     other.dial(node.local_addr(), Plane::Client).await.unwrap();
     fixture::assert_echoes(&held).await;

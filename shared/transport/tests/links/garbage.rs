@@ -28,7 +28,7 @@ async fn ignores_random_datagrams() {
         socket.send_to(&datagram, node.local_addr()).await.unwrap();
     }
     assert_echoes(&connection).await;
-    assert_echoes(&tool.dial(node.local_addr(), Plane::Look).await.unwrap()).await;
+    assert_echoes(&tool.dial(node.local_addr(), Plane::Status).await.unwrap()).await;
     assert_eq!(node.counters().malformed_frames, 0);
 }
 

@@ -150,7 +150,7 @@ async fn concurrent_callers_share_one_dial() {
     }
     assert_eq!(node.counters().accepted, 1);
     assert_eq!(pool.endpoint().counters().connections_open, 1);
-    pool.ask(node.local_addr(), Plane::Look, Bytes::new(), deadline()).await.unwrap();
+    pool.ask(node.local_addr(), Plane::Status, Bytes::new(), deadline()).await.unwrap();
     assert_eq!(node.counters().accepted, 2);
 }
 

@@ -17,8 +17,8 @@ async fn revocation_rejects_and_disconnects_the_peer() {
     echo(&node);
     let revoked = tool(&authority, Role::Admin);
     let other = tool(&authority, Role::Admin);
-    let open = revoked.dial(node.local_addr(), Plane::Look).await.unwrap();
-    let kept = other.dial(node.local_addr(), Plane::Look).await.unwrap();
+    let open = revoked.dial(node.local_addr(), Plane::Status).await.unwrap();
+    let kept = other.dial(node.local_addr(), Plane::Status).await.unwrap();
     fixture::assert_echoes(&open).await;
 
     let serial = revoked.serial();
@@ -29,7 +29,7 @@ async fn revocation_rejects_and_disconnects_the_peer() {
     let LinkError::Refused { reason, .. } = &error else { panic!("{error}") };
     assert!(reason.starts_with(&format!("the certificate {serial} of admin ")), "{reason}");
     assert!(reason.ends_with("was revoked"), "{reason}");
-    for plane in [Plane::Look, Plane::Admin, Plane::Client] {
+    for plane in [Plane::Status, Plane::Admin, Plane::Client] {
         match revoked.dial(node.local_addr(), plane).await {
             Err(LinkError::Refused { reason, .. }) => assert!(reason.contains("was revoked"), "{reason}"),
             other => panic!("{plane:?}: {other:?}"),
@@ -41,7 +41,7 @@ async fn revocation_rejects_and_disconnects_the_peer() {
     // Clients also reject a node whose certificate is revoked.
     other.revoke(BTreeSet::from([node.serial()]));
     eventually(|| kept.is_open(), false).await;
-    let wrong = other.dial(node.local_addr(), Plane::Look).await.unwrap_err();
+    let wrong = other.dial(node.local_addr(), Plane::Status).await.unwrap_err();
     assert!(
         matches!(&wrong, LinkError::WrongPeer { reason, .. } if reason.contains("was revoked")),
         "{wrong}"

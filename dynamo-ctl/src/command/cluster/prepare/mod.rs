@@ -89,7 +89,7 @@ impl Subcommand for ClusterPrepare {
         };
         let profile = Profile { addresses: file.addresses(), ..existing.clone().unwrap_or(new_profile) };
         let credentials = admin.as_ref().map(|admin| admin.credentials.clone());
-        let running = match credentials.or_else(|| profile.credentials(Plane::Look).ok()) {
+        let running = match credentials.or_else(|| profile.credentials(Plane::Status).ok()) {
             Some(credentials) if has_ca => Running::ask(&profile.addresses, &credentials, timeout).await,
             _ => Running::default(),
         };

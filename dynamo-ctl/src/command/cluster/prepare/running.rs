@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use dynamo_client::{ClientError, Observer, Settings, Trouble};
+use dynamo_client::{ClientError, Observer, Settings, AttemptError};
 use dynamo_transport::{Authority, By, Clock, Credentials, Distrust, Identity, LinkError, Subject, Window};
 use dynamo_types::id::ClusterId;
 use dynamo_types::wire::cluster::Revoked;
@@ -84,8 +84,8 @@ fn distrusted(error: ClientError) -> Vec<(SocketAddr, Distrust)> {
     else {
         return Vec::new();
     };
-    let rejected = attempts.0.into_iter().filter_map(|attempt| match attempt.trouble {
-        Trouble::Link(LinkError::NotAuthorised { addr, by: By::Us, cause, .. }) => Some((addr, cause)),
+    let rejected = attempts.0.into_iter().filter_map(|attempt| match attempt.cause {
+        AttemptError::Link(LinkError::NotAuthorised { addr, by: By::Us, cause, .. }) => Some((addr, cause)),
         _ => None,
     });
     rejected.collect()

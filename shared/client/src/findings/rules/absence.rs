@@ -9,7 +9,7 @@ use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::vitals::LastWords;
 
 use super::quorums;
-use crate::acquaintances::LastSeen;
+use crate::peer_cache::LastSeen;
 pub use crate::compat::findings::{last_seen, nobody};
 use crate::findings::format::{abbreviate, count, time};
 use crate::findings::renewal::Renewal;

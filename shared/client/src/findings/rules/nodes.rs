@@ -245,11 +245,11 @@ fn rebuilding(node: &Member, report: &Observed) -> Option<Diagnosis> {
 fn cpu_starved(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Option<Diagnosis> {
     let name = &node.name;
     let late_ms = report.recent.sum.late_us / 1000;
-    let stalls = report.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
+    let stalls = report.episodes().filter(|episode| episode.kind == EpisodeKind::Pause);
     let is_often =
         stalls.filter(|episode| snapshot.now_ms.saturating_sub(episode.from_ms) < 30_000).count() > 2;
     // A single stall has already ended by the time the node reports it.
-    let is_over = !is_often && report.ended_recently(EpisodeKind::Standstill, snapshot.now_ms);
+    let is_over = !is_often && report.ended_recently(EpisodeKind::Pause, snapshot.now_ms);
     (late_ms > snapshot.criteria.late_ms && !is_over).then(|| {
         let what = format!("{name} is CPU-starved");
         Diagnosis::new(Severity::Warning, Check::Late, what, format!("latency --node {name}"))

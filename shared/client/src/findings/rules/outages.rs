@@ -91,7 +91,7 @@ fn flapping(snapshot: &ClusterSnapshot, node: &Member, series: Series) -> Diagno
     let name = &node.name;
     let episodes = node.observed.iter().flat_map(|report| report.episodes());
     let stalls = episodes.filter(|episode| {
-        episode.kind == EpisodeKind::Standstill && episode.until_ms > Some(series.first_ms)
+        episode.kind == EpisodeKind::Pause && episode.until_ms > Some(series.first_ms)
     });
     let advice = match &node.observed {
         Err(_) => "check its network, and its host for pauses",

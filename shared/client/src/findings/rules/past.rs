@@ -33,7 +33,7 @@ fn resolved_episode(snapshot: &ClusterSnapshot, node: &Member, episode: &Episode
     let from = snapshot.clock_time(episode.from_ms);
     let until = snapshot.clock_time(until_ms);
     let (code, what) = match episode.kind {
-        EpisodeKind::Standstill => (Check::Late, format!("{name} stalled from {from} to {until}")),
+        EpisodeKind::Pause => (Check::Late, format!("{name} stalled from {from} to {until}")),
         EpisodeKind::Refill(loss) => {
             (Check::Refill, format!("{name} {} at {from} and was rebuilt by {until}", loss.words()))
         }
@@ -83,7 +83,7 @@ fn outage(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Optio
     let &(from_ms, until_ms) = seen.iter().max()?;
     let has_stalled = report
         .episodes()
-        .any(|episode| episode.kind == EpisodeKind::Standstill && episode.until_ms > Some(from_ms));
+        .any(|episode| episode.kind == EpisodeKind::Pause && episode.until_ms > Some(from_ms));
     if has_stalled || seen.len() * 2 <= snapshot.links_to(node).count() {
         return None;
     }

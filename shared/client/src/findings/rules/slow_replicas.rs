@@ -109,7 +109,7 @@ fn exceeded(
 /// Whether another finding gives the reason.
 fn is_explained(snapshot: &ClusterSnapshot, report: &Observed) -> bool {
     report.began_ms(EpisodeKind::SlowDisk).is_some()
-        || [EpisodeKind::SlowDisk, EpisodeKind::Standstill]
+        || [EpisodeKind::SlowDisk, EpisodeKind::Pause]
             .iter()
             .any(|kind| report.ended_recently(*kind, snapshot.now_ms))
 }

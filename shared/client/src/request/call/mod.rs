@@ -27,7 +27,7 @@ use foldhash::HashMap;
 use tokio::time::{Instant, sleep_until};
 
 use crate::clock::{StampClock, now_ms};
-use crate::error::{Attempt, Attempts, ClientError, Trouble, is_site_unavailable, without_cause};
+use crate::error::{Attempt, Attempts, ClientError, AttemptError, is_site_unavailable, without_cause};
 use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
@@ -359,7 +359,7 @@ impl<'a> CallState<'a> {
 
     fn has_silent_node(&self) -> bool {
         !self.open_attempts.is_empty()
-            || self.failed_attempts.iter().any(|attempt| matches!(attempt.trouble, Trouble::Link(_)))
+            || self.failed_attempts.iter().any(|attempt| matches!(attempt.cause, AttemptError::Link(_)))
     }
 
     /// Handles a read's final error. The node may be the one that is cut off, so others are still asked, unless they are
@@ -492,35 +492,35 @@ impl<'a> CallState<'a> {
                 }
                 let is_permanent = !failure.is_worth_retrying();
                 self.failed_attempts
-                    .push(Attempt { node: candidate.name, trouble: Trouble::Failure(failure) });
+                    .push(Attempt { node: candidate.name, cause: AttemptError::Failure(failure) });
                 if is_permanent && !self.await_other_attempt() {
                     return Some(Err(self.give_up()));
                 }
             }
             // The node is too old for this verb, which says nothing about its health.
-            Err(trouble @ Trouble::Failure(_))
+            Err(cause @ AttemptError::Failure(_))
                 if matches!(
                     self.call.verb,
                     Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Batch(_) | Verb::Inspect(_)
                 ) =>
             {
-                self.failed_attempts.push(Attempt { node: candidate.name, trouble });
+                self.failed_attempts.push(Attempt { node: candidate.name, cause });
             }
-            Err(Trouble::Failure(old))
+            Err(AttemptError::Failure(old))
                 if matches!(self.call.verb, Verb::Update(_) | Verb::TraceUpdate(_)) =>
             {
-                self.failed_attempts.push(Attempt { node: candidate.name, trouble: Trouble::Failure(old) });
+                self.failed_attempts.push(Attempt { node: candidate.name, cause: AttemptError::Failure(old) });
                 let failure = Failure::Refused { reason: UPDATES_NEED_UPGRADE.to_owned() };
                 return Some(Err(ClientError::Failed { failure, attempts: self.give_up().into_attempts() }));
             }
-            Err(trouble) => {
+            Err(cause) => {
                 self.dispatcher.detector.failed(candidate.address, Instant::now(), &self.dispatcher.settings);
                 self.maybe_applied |=
-                    sent && !matches!(&trouble, Trouble::Link(error) if is_known_unapplied(error));
+                    sent && !matches!(&cause, AttemptError::Link(error) if is_known_unapplied(error));
                 if !sent {
                     self.unreachable.insert(candidate.address);
                 }
-                self.failed_attempts.push(Attempt { node: candidate.name, trouble });
+                self.failed_attempts.push(Attempt { node: candidate.name, cause });
             }
         }
         self.next_at = Instant::now();
@@ -546,8 +546,8 @@ impl<'a> CallState<'a> {
             let sent = in_flight.is_sent();
             maybe_applied |= sent;
             reached |= sent;
-            let trouble = Trouble::Silent(in_flight.since.elapsed());
-            self.failed_attempts.push(Attempt { node: in_flight.candidate.name, trouble });
+            let cause = AttemptError::Silent(in_flight.since.elapsed());
+            self.failed_attempts.push(Attempt { node: in_flight.candidate.name, cause });
         }
         let attempts = Attempts(std::mem::take(&mut self.failed_attempts));
         let is_put = matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)));
@@ -560,13 +560,13 @@ impl<'a> CallState<'a> {
 
 /// The most informative error of a call that changed nothing.
 pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
-    let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.trouble {
-        Trouble::Failure(failure) => Some(without_cause(failure)),
+    let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.cause {
+        AttemptError::Failure(failure) => Some(without_cause(failure)),
         _ => None,
     });
     let distrusted = attempts.0.iter().any(|attempt| {
         use LinkError::{NotAuthorised, Refused, WrongPeer};
-        matches!(&attempt.trouble, Trouble::Link(NotAuthorised { .. } | Refused { .. } | WrongPeer { .. }))
+        matches!(&attempt.cause, AttemptError::Link(NotAuthorised { .. } | Refused { .. } | WrongPeer { .. }))
     });
     match failure {
         Some(failure) => ClientError::Failed { failure, attempts },

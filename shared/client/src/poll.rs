@@ -18,8 +18,8 @@ use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval_at};
 
-use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::look::{Answers, Observer};
+use crate::error::{Attempt, Attempts, ClientError, AttemptError};
+use crate::status::{Answers, Observer};
 
 /// The timeout for a node that its peers report down. Long enough to reach one that has just restarted.
 const DOWN_TIMEOUT: Duration = Duration::from_millis(200);
@@ -31,7 +31,7 @@ const SUSPECT_TIMEOUT: Duration = Duration::from_secs(1);
 const LIVENESS_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The request timeout for a node: `within`, or less if the node is suspect or down.
-pub fn patience(liveness: Option<Liveness>, within: Duration) -> Duration {
+pub fn probe_timeout(liveness: Option<Liveness>, within: Duration) -> Duration {
     match liveness {
         Some(Liveness::Down) => within.min(DOWN_TIMEOUT),
         Some(Liveness::Suspect) => within.min(SUSPECT_TIMEOUT),
@@ -44,12 +44,12 @@ pub fn liveness(view: &ClusterView, node: NodeId) -> Option<Liveness> {
     view.nodes.iter().find(|known| known.node == node).and_then(|known| known.liveness)
 }
 
-/// Pairs each node's address with its [timeout](patience).
+/// Pairs each node's address with its [timeout](probe_timeout).
 pub fn each<'a>(
     nodes: impl IntoIterator<Item = &'a NodeView>,
     within: Duration,
 ) -> Vec<(SocketAddr, Duration)> {
-    nodes.into_iter().map(|node| (node.address, patience(node.liveness, within))).collect()
+    nodes.into_iter().map(|node| (node.address, probe_timeout(node.liveness, within))).collect()
 }
 
 impl Observer {
@@ -75,7 +75,7 @@ impl Observer {
                 _ = again.tick() => {
                     let Some(view) = self.view_from_first_responder(targets, &answers).await else { continue };
                     for (index, (address, _)) in targets.iter().enumerate() {
-                        let is_timed_out = || began.elapsed() >= patience(liveness_at(&view, *address), Duration::MAX);
+                        let is_timed_out = || began.elapsed() >= probe_timeout(liveness_at(&view, *address), Duration::MAX);
                         if !answers.contains_key(&index) && is_timed_out() {
                             answers.insert(index, Err(timeout_error(*address, began.elapsed())));
                         }
@@ -112,7 +112,7 @@ fn liveness_at(view: &ClusterView, address: SocketAddr) -> Option<Liveness> {
 }
 
 fn timeout_error(address: SocketAddr, since: Duration) -> ClientError {
-    let attempt = Attempt { node: address.to_string(), trouble: Trouble::Silent(since) };
+    let attempt = Attempt { node: address.to_string(), cause: AttemptError::Silent(since) };
     ClientError::NoNodeReachable { attempts: Attempts(vec![attempt]) }
 }
 
@@ -149,7 +149,7 @@ impl Observer {
         let mut samples = Vec::new();
         for _ in 0..PAGES_MAX {
             let page = self.telemetry(address, since).await?;
-            let unexpected_response = |reason: String| ClientError::Strange { address, reason };
+            let unexpected_response = |reason: String| ClientError::UnexpectedResponse { address, reason };
             samples.extend(page.unpack().map_err(|error| unexpected_response(error.to_string()))?);
             if !page.has_more {
                 break;
@@ -233,10 +233,10 @@ mod tests {
     #[test]
     fn down_nodes_get_a_shorter_timeout() {
         let long = Duration::from_secs(10);
-        assert_eq!(patience(Some(Liveness::Up), long), long);
-        assert_eq!(patience(None, long), long);
-        assert!(patience(Some(Liveness::Down), long) < patience(Some(Liveness::Suspect), long));
+        assert_eq!(probe_timeout(Some(Liveness::Up), long), long);
+        assert_eq!(probe_timeout(None, long), long);
+        assert!(probe_timeout(Some(Liveness::Down), long) < probe_timeout(Some(Liveness::Suspect), long));
         let short = Duration::from_millis(1);
-        assert_eq!(patience(Some(Liveness::Down), short), short, "never longer than was wanted");
+        assert_eq!(probe_timeout(Some(Liveness::Down), short), short, "never longer than was wanted");
     }
 }

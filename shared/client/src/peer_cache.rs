@@ -20,7 +20,7 @@ const CACHED_PEERS_MAX: usize = 64;
 
 /// The cached member addresses of one cluster.
 #[derive(Debug, Default)]
-pub struct Acquaintances {
+pub struct PeerCache {
     /// `None` if the user has no cache directory.
     path: Option<PathBuf>,
     known: Vec<SocketAddr>,
@@ -46,7 +46,7 @@ struct LastSeenFile {
     members: Vec<LastSeen>,
 }
 
-impl Acquaintances {
+impl PeerCache {
     /// Loads the peer cache of a cluster.
     pub fn of(cluster: ClusterId) -> Self {
         let cache = etcetera::choose_base_strategy().map(|base| base.cache_dir());
@@ -114,15 +114,15 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("members/c1");
         let at = |port: u16| SocketAddr::from(([10, 0, 0, 1], port));
-        let mut cached = Acquaintances::read(path.clone());
+        let mut cached = PeerCache::read(path.clone());
         let profile = ["10.0.0.1:1".to_owned()];
         assert_eq!(cached.behind(&profile), profile);
         cached.meet([at(2), at(1)]);
-        assert_eq!(Acquaintances::read(path.clone()).behind(&profile), ["10.0.0.1:1", "10.0.0.1:2"]);
+        assert_eq!(PeerCache::read(path.clone()).behind(&profile), ["10.0.0.1:1", "10.0.0.1:2"]);
         cached.meet([]);
         cached.meet((1..=100).map(at));
         fs::write(&path, format!("nonsense\n{}", fs::read_to_string(&path).unwrap())).unwrap();
-        let read = Acquaintances::read(path);
+        let read = PeerCache::read(path);
         assert_eq!(
             (read.known.len(), read.behind(&profile).len()),
             (CACHED_PEERS_MAX, 1 + FALLBACK_PEERS_MAX)

@@ -48,7 +48,7 @@ pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
 impl Observer {
     /// Uses a profile and the default [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
-        Ok(Self { channel: Channel::to_profile(Plane::Look, profile).await? })
+        Ok(Self { channel: Channel::to_profile(Plane::Status, profile).await? })
     }
 
     /// Uses these seed addresses (`host:port`). Connections are opened on demand.
@@ -57,7 +57,7 @@ impl Observer {
         credentials: &Credentials,
         settings: &Settings,
     ) -> Result<Self, ClientError> {
-        Ok(Self { channel: Channel::open(Plane::Look, addresses, credentials, settings).await? })
+        Ok(Self { channel: Channel::open(Plane::Status, addresses, credentials, settings).await? })
     }
 
     /// Sets the timeout of each request.
