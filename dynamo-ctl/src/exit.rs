@@ -62,9 +62,9 @@ impl Exit {
             ClientError::Failed { failure, .. } => Self::of_failure(failure),
             ClientError::NoAnswer { .. } => Self::Unavailable,
             ClientError::OutcomeUnknown { .. } => Self::Unknown,
-            ClientError::Endpoint(_) | ClientError::UnexpectedResponse { .. } | ClientError::NoRandomness(_) => {
-                Self::Other
-            }
+            ClientError::Endpoint(_)
+            | ClientError::UnexpectedResponse { .. }
+            | ClientError::NoRandomness(_) => Self::Other,
         }
     }
 

@@ -237,7 +237,7 @@ impl From<io::Error> for Stop {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::{Attempt, Attempts, AttemptError};
+    use dynamo_client::{Attempt, AttemptError, Attempts};
     use dynamo_types::error::Failure;
 
     use super::*;
@@ -245,7 +245,8 @@ mod tests {
     #[test]
     fn single_node_error_is_not_repeated_in_the_cause() {
         let failure = Failure::Refused { reason: "no such zone".into() };
-        let attempt = |node: &str| Attempt { node: node.into(), cause: AttemptError::Failure(failure.clone()) };
+        let attempt =
+            |node: &str| Attempt { node: node.into(), cause: AttemptError::Failure(failure.clone()) };
         let render = |attempts| {
             let error = ClientError::Failed { failure: failure.clone(), attempts: Attempts(attempts) };
             Problem::from(error).to_string()

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use dynamo_client::findings::authorities::{EARLIER, newest};
 use dynamo_transport::authority::AuthorityInfo;
-use dynamo_transport::{Clock, Identity, files};
+use dynamo_transport::{Clock, Identity};
 use dynamo_types::wire::node::ValidityPeriod;
 
 use crate::units::{count, format_duration};
@@ -25,7 +25,7 @@ pub(crate) fn warning(whose: &str, identity: &Identity, clock: &Clock) -> Option
 /// The expiry warning for the newest CA in a file. It starts earlier than for certificates, because rotating
 /// a CA takes longer.
 pub(crate) fn of_authority(ca: &Path, clock: &Clock) -> Option<String> {
-    let all = AuthorityInfo::all_in(&files::read_pem(ca).ok()?).ok()?;
+    let all = AuthorityInfo::all_in(&dynamo_transport::read_pem(ca).ok()?).ok()?;
     let last = newest(&all, |authority| authority.not_before)?;
     let when = describe_expiry(last.not_after, SOON_DAYS * EARLIER * DAY_S, clock)?;
     Some(format!("the cluster's CA {when}; see dynamo-authority(7) to rotate it"))

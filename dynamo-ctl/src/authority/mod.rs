@@ -11,7 +11,7 @@ use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 
 use dynamo_transport::authority::describe;
-use dynamo_transport::{Authority, AuthorityError, Clock, Window, files};
+use dynamo_transport::{Authority, AuthorityError, Clock, Window};
 use dynamo_types::id::ClusterId;
 
 use self::passphrase::PassphraseArgs;
@@ -23,7 +23,7 @@ pub(crate) fn ca_paths(folder: &Path) -> (PathBuf, PathBuf) {
 }
 
 pub(crate) fn read_pem(file: &Path) -> Result<String, Problem> {
-    files::read_pem(file).map_err(|error| Problem::unreadable(file, &error))
+    dynamo_transport::read_pem(file).map_err(|error| Problem::unreadable(file, &error))
 }
 
 /// Loads the CA from a directory, decrypting its key if necessary.
@@ -37,7 +37,7 @@ pub(crate) async fn authority(
         Problem::from(error).with_hint(
 "run this on the machine that has the cluster's CA, and pass its directory with --dir; for a new cluster, run `dynamo-ctl cert init`")
     };
-    let sealed_pem = files::read_pem(&key).ok().filter(|key_pem| sealed::is_sealed(key_pem));
+    let sealed_pem = dynamo_transport::read_pem(&key).ok().filter(|key_pem| sealed::is_sealed(key_pem));
     let Some(sealed_pem) = sealed_pem else { return Authority::read(&certificate, &key).map_err(with_hint) };
     let mode = fs::metadata(&key).map_err(|error| Problem::unreadable(&key, &error))?.mode() & 0o7777;
     if mode & 0o077 != 0 {
@@ -74,8 +74,9 @@ pub(crate) fn window(
 
 /// The name of a profile for this cluster, or else its id. Certificates do not have the cluster's name.
 pub(crate) fn cluster_label(app: &App, cluster: ClusterId) -> String {
-    let is_ours =
-        |ca: &Path| files::read_pem(ca).is_ok_and(|pem| describe(&pem).is_ok_and(|(id, _)| id == cluster));
+    let is_ours = |ca: &Path| {
+        dynamo_transport::read_pem(ca).is_ok_and(|pem| describe(&pem).is_ok_and(|(id, _)| id == cluster))
+    };
     let current = app.profile().ok().filter(|(_, profile)| is_ours(&profile.ca)).map(|(name, _)| name);
     let any = || Some(app.profiles().ok()?.iter().find(|(_, profile)| is_ours(&profile.ca))?.0.clone());
     current.or_else(any).map_or_else(|| cluster.to_string(), |name| name.to_string())

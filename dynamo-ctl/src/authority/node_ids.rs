@@ -7,8 +7,6 @@ use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::{self, ErrorKind, Write};
 
-use dynamo_transport::files;
-
 use crate::prelude::*;
 
 /// The line which says that a name without an id is a new node.
@@ -76,7 +74,7 @@ impl NodeIds {
         let mut file = OpenOptions::new().create(true).append(true).open(path)?;
         file.write_all(addition.as_bytes())?;
         file.sync_all()?;
-        files::sync_directory(&path.with_file_name("."))
+        dynamo_files::sync_directory(&path.with_file_name("."))
     }
 
     fn addition_to(&self, text: &str) -> String {
@@ -89,7 +87,7 @@ impl NodeIds {
 }
 
 fn text_of(path: &Path) -> io::Result<String> {
-    match files::read_text(path) {
+    match dynamo_files::read_text(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),
         read => read,
     }

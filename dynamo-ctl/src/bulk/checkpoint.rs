@@ -4,7 +4,6 @@ use std::fs::File;
 use std::io::{self, BufReader, Write};
 use std::path::Path;
 
-use dynamo_transport::files;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -29,7 +28,7 @@ pub(crate) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Proble
     };
     // Checkpoints grow with progress, so there is no size limit. Streaming rejects an invalid file without
     // reading all of it.
-    let text = files::TextReader::new(file).map_err(|error| Problem::unreadable(path, &error))?;
+    let text = dynamo_files::TextReader::new(file).map_err(|error| Problem::unreadable(path, &error))?;
     serde_json::from_reader(BufReader::new(text)).map(Some).map_err(|error| {
         if error.is_io() {
             return Problem::unreadable(path, &error.into());
@@ -48,7 +47,7 @@ pub(crate) fn save<T: Serialize>(path: &Path, checkpoint: &T) -> Result<(), Prob
 fn replace<T: Serialize>(path: &Path, checkpoint: &T) -> io::Result<()> {
     let mut text = serde_json::to_vec_pretty(checkpoint)?;
     text.push(b'\n');
-    files::replace(path, 0o666, files::Writers::Several, |file| file.write_all(&text))
+    dynamo_files::replace(path, 0o666, dynamo_files::Writers::Several, |file| file.write_all(&text))
 }
 
 /// Fails with the first property in which a checkpoint differs from this run of `command`.

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use dynamo_client::Profile;
-use dynamo_transport::files;
 use dynamo_types::id::Name;
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
@@ -78,7 +77,7 @@ impl Cache {
         let path = self.path.as_ref()?;
         let cached =
             CacheFile { addresses: self.addresses.clone(), query: self.query.clone(), names: names.clone() };
-        files::write_cache(path, &serde_json::to_vec(&cached).ok()?).ok()
+        dynamo_files::write_cache(path, &serde_json::to_vec(&cached).ok()?).ok()
     }
 }
 

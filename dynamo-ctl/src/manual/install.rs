@@ -10,7 +10,7 @@ use std::{fs, io};
 use clap::Args;
 use dynamo_cli::page::MANUAL;
 use dynamo_cli::script;
-use dynamo_transport::files::{Writers, replace};
+use dynamo_files::{Writers, replace};
 use etcetera::BaseStrategy;
 use serde::Serialize;
 

@@ -240,7 +240,7 @@ fn order(answered: Vec<SocketAddr>, queried: &[SocketAddr], view: &ClusterView) 
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::{Attempt, Attempts, AttemptError};
+    use dynamo_client::{Attempt, AttemptError, Attempts};
     use dynamo_types::error::Failure;
 
     use super::*;

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use dynamo_transport::files::take_place;
+use dynamo_files::take_place;
 use dynamo_types::wire::audit::Chain;
 
 /// The rotation size. It holds tens of thousands of lines, which are quick to verify at startup.

@@ -16,7 +16,6 @@ use std::net::SocketAddr;
 use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::files;
 use dynamo_types::id::Name;
 use serde::{Deserialize, Serialize};
 use toml::de::DeTable;
@@ -201,7 +200,7 @@ impl Config {
         environment: &Environment,
     ) -> Result<Self, ConfigError> {
         let is_optional = path == Path::new(DEFAULT_PATH) && environment.variable(&["data_dir"]).is_some();
-        let text = match files::read_text(path) {
+        let text = match dynamo_files::read_text(path) {
             Err(error) if is_optional && error.kind() == std::io::ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?,
         };
@@ -219,7 +218,7 @@ impl Config {
     /// Reads only what the node needs to contact its peers, from a configuration that is otherwise invalid.
     pub(crate) fn read_contacts(path: &Path, environment: &Environment) -> Option<Self> {
         // A pipe cannot be read a second time.
-        let text = if path.is_file() { files::read_text(path).ok()? } else { String::new() };
+        let text = if path.is_file() { dynamo_files::read_text(path).ok()? } else { String::new() };
         let lines = environment.variables.iter().filter_map(|variable| Self::checked_line(variable).ok());
         let overrides: Vec<String> = lines.collect();
         let (mut table, _) = DeTable::parse_recoverable(&text);

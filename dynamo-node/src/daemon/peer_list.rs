@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use dynamo_core::metadata::ClusterMetadata;
-use dynamo_transport::files;
 use dynamo_types::id::NodeId;
 use tokio::sync::watch;
 
@@ -20,7 +19,7 @@ fn path(tls: &Tls) -> PathBuf {
 
 /// Empty if the node has never been a member, or could not write the file.
 pub(super) fn read(tls: &Tls) -> Vec<SocketAddr> {
-    let text = files::read_text(&path(tls)).unwrap_or_default();
+    let text = dynamo_files::read_text(&path(tls)).unwrap_or_default();
     text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 
@@ -55,7 +54,7 @@ fn write(tls: &Tls, addresses: &[SocketAddr]) {
     }
     let path = path(tls);
     let text: String = addresses.iter().map(|address| address.to_string() + "\n").collect();
-    if let Err(error) = files::write(&path, &text, 0o644) {
+    if let Err(error) = dynamo_files::write(&path, &text, 0o644) {
         tracing::info!(path = %path.display(), %error, "cannot record the peers' addresses; only seeds will learn why a start fails");
     }
 }

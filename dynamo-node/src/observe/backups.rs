@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use dynamo_transport::files::{self, Writers};
+use dynamo_files::Writers;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::node::BackupRecord;
 
@@ -102,7 +102,7 @@ pub(super) fn scope(is_partial: bool) -> &'static str {
 }
 
 fn save(path: &Path, records: &[BackupRecord]) -> io::Result<()> {
-    files::replace(path, 0o600, Writers::One, |file| file.write_all(&serde_json::to_vec(records)?))
+    dynamo_files::replace(path, 0o600, Writers::One, |file| file.write_all(&serde_json::to_vec(records)?))
 }
 
 #[cfg(test)]

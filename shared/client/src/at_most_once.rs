@@ -14,7 +14,7 @@ use dynamo_types::wire::rpc::Verb;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::{Client, call, can_fail_over};
-use crate::error::{Attempt, Attempts, ClientError, AttemptError, is_site_unavailable};
+use crate::error::{Attempt, AttemptError, Attempts, ClientError, is_site_unavailable};
 use crate::request::call::{Call, Completed, PROBE, deadline_after, final_error};
 use crate::request::route::Candidate;
 
@@ -135,6 +135,9 @@ impl Failover<'_> {
     }
 
     fn is_overloaded(&self) -> bool {
-        matches!(self.failures.last(), Some(Attempt { cause: AttemptError::Failure(Failure::Busy { .. }), .. }))
+        matches!(
+            self.failures.last(),
+            Some(Attempt { cause: AttemptError::Failure(Failure::Busy { .. }), .. })
+        )
     }
 }

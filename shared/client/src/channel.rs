@@ -16,7 +16,7 @@ use futures_util::future::{OptionFuture, join};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
-use crate::error::{Attempt, Attempts, ClientError, AttemptError};
+use crate::error::{Attempt, AttemptError, Attempts, ClientError};
 use crate::profile::Profile;
 use crate::request::attempt::{is_known_unapplied, too_old};
 use crate::request::call::{deadline_after, final_error};
@@ -46,7 +46,11 @@ impl ChannelError {
     }
 
     pub(crate) fn mismatched_response(address: SocketAddr) -> Self {
-        Self::new(address, AttemptError::UnexpectedResponse("the response does not match the request".to_owned()), false)
+        Self::new(
+            address,
+            AttemptError::UnexpectedResponse("the response does not match the request".to_owned()),
+            false,
+        )
     }
 
     /// The error that the node returned, if any.

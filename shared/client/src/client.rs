@@ -19,7 +19,6 @@ use tokio::time::Instant;
 
 use crate::clock::{now_ms, now_us};
 use crate::error::ClientError;
-use crate::suggest::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
 use crate::profile::{Profile, zone_from_environment};
 use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
@@ -29,6 +28,7 @@ use crate::request::site::{self, Routing};
 use crate::request::throttle::Slot;
 use crate::seeds::Seeds;
 use crate::settings::Settings;
+use crate::suggest::near;
 
 /// The delay before also dialling the next seed, while fetching the first cluster map.
 const SEED_DIAL_DELAY: Duration = Duration::from_millis(40);
@@ -82,10 +82,11 @@ impl Client {
         let candidates = seeds.initial.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
         dispatcher.settings = settings;
-        let FetchedMap { map, has_local_quorums, from } = map.ok_or_else(|| ClientError::UnexpectedResponse {
-            address: seeds.initial.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
-            reason: "the node did not return the cluster map".to_owned(),
-        })?;
+        let FetchedMap { map, has_local_quorums, from } =
+            map.ok_or_else(|| ClientError::UnexpectedResponse {
+                address: seeds.initial.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
+                reason: "the node did not return the cluster map".to_owned(),
+            })?;
         let connections =
             seeds.initial.iter().filter_map(|&seed| dispatcher.pool.standing(seed, Plane::Client));
         let seed_rtt = connections.map(|connection| connection.path().min_rtt).min();

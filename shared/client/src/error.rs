@@ -12,8 +12,8 @@ use dynamo_types::error::{ErrorCode, Failure, Outcome};
 use dynamo_types::id::Name;
 
 use crate::host_port::is_written_well;
-use crate::suggest::near;
 use crate::profile::ProfileError;
+use crate::suggest::near;
 
 /// The most attempts that an error message lists.
 const ATTEMPTS_SHOWN_MAX: usize = 6;

@@ -11,8 +11,8 @@ use dynamo_types::wire::usage::{KeySize, LargestKeysQuery};
 use tokio::task::JoinSet;
 
 use crate::error::ClientError;
-use crate::status::Observer;
 use crate::request::call::failed;
+use crate::status::Observer;
 
 const CONCURRENT_PAGES: usize = 6;
 

@@ -68,12 +68,10 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 #![warn(missing_docs)]
 
-pub mod peer_cache;
 pub mod address;
 pub mod admin;
 mod at_most_once;
 pub mod batch;
-pub mod poll;
 mod channel;
 pub mod client;
 pub mod clients;
@@ -89,13 +87,13 @@ pub mod health;
 mod host_port;
 pub mod keys;
 pub mod largest;
-pub mod status;
-pub mod suggest;
 #[doc(hidden)]
 pub mod node_bundle;
 #[doc(hidden)]
 pub mod observe;
 pub mod options;
+pub mod peer_cache;
+pub mod poll;
 pub mod profile;
 mod request;
 #[cfg(test)]
@@ -103,6 +101,8 @@ mod sample;
 mod seeds;
 pub mod settings;
 pub mod shell;
+pub mod status;
+pub mod suggest;
 #[cfg(test)]
 mod tests;
 pub mod trace;
@@ -117,12 +117,12 @@ pub use batch::BatchWrite;
 pub use client::Client;
 pub use conditional::{Conditional, ConditionalOptions};
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
-pub use error::{Attempt, Attempts, ClientError, AttemptError};
+pub use error::{Attempt, AttemptError, Attempts, ClientError};
 pub use keys::{KeyStream, PartitionMissing, ScanOptions};
-pub use status::{Answers, Observer};
 pub use options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
 pub use profile::{Pair, Profile, ProfileError, Profiles};
 pub use settings::Settings;
+pub use status::{Answers, Observer};
 pub use types::{ConvergentOptions, TypedError};
 // The types in the signatures of reads and writes.
 pub use dynamo_transport::Settings as LinkSettings;

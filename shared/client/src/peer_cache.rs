@@ -7,7 +7,6 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::files;
 use dynamo_types::id::{ClusterId, Name};
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
@@ -57,7 +56,7 @@ impl PeerCache {
     }
 
     fn read(path: PathBuf) -> Self {
-        let text = files::read_text(&path).unwrap_or_default();
+        let text = dynamo_files::read_text(&path).unwrap_or_default();
         let known = text.lines().filter_map(|line| line.parse().ok()).take(CACHED_PEERS_MAX).collect();
         Self { path: Some(path), known }
     }
@@ -85,7 +84,8 @@ impl PeerCache {
 
     /// Loads the member details that [`Self::see`] saved.
     pub fn last_seen(&self) -> Vec<LastSeen> {
-        let text = self.path.as_ref().and_then(|path| files::read_text(&path.with_extension("toml")).ok());
+        let text =
+            self.path.as_ref().and_then(|path| dynamo_files::read_text(&path.with_extension("toml")).ok());
         text.and_then(|text| toml::from_str::<LastSeenFile>(&text).ok()).unwrap_or_default().members
     }
 
@@ -100,7 +100,7 @@ impl PeerCache {
 }
 
 fn write(path: &Path, text: &str) -> io::Result<()> {
-    files::write_cache(path, text.as_bytes())
+    dynamo_files::write_cache(path, text.as_bytes())
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval_at};
 
-use crate::error::{Attempt, Attempts, ClientError, AttemptError};
+use crate::error::{Attempt, AttemptError, Attempts, ClientError};
 use crate::status::{Answers, Observer};
 
 /// The timeout for a node that its peers report down. Long enough to reach one that has just restarted.

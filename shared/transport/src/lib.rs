@@ -5,7 +5,7 @@
 //! | `pki/` | [`authority`], [`credentials`], [`identity`] | The CA, certificates and TLS configuration |
 //! | `link/` | [`endpoint`], [`connection`], [`incoming`], [`pool`] | Connections, requests and messages |
 //! | `link/` | [`counters`], [`turned_away`] | Metrics and rejected connections |
-//! | top level | [`settings`], [`error`], [`files`] | Limits, congestion control, errors and file access |
+//! | top level | [`settings`], [`error`] | Limits, congestion control and errors |
 //!
 //! Payloads are opaque bytes; `dynamo_types::wire` and `dynamo-core` define the protocols. The transport never
 //! retries a request, because only the caller knows whether that is safe.
@@ -15,7 +15,6 @@
 
 mod congestion;
 pub mod error;
-pub mod files;
 mod link;
 mod pki;
 pub mod settings;
@@ -34,6 +33,7 @@ pub use incoming::{Incoming, Responder};
 pub use link::batch::MessageBatch;
 #[doc(hidden)]
 pub use link::lane::{QueueDelay, Urgency};
+pub use pki::pem::read_pem;
 #[doc(hidden)]
 pub use pki::renewal::NewKey;
 pub use pki::revocation::serial_in_certificate;

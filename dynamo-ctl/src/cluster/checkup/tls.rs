@@ -5,7 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
-use dynamo_transport::{Identity, files};
+use dynamo_transport::Identity;
 use dynamo_types::id::ClusterId;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -48,8 +48,10 @@ pub(super) struct Trust {
 
 impl Trust {
     pub(super) fn new(ca: Option<PathBuf>) -> Self {
-        let pem =
-            ca.filter(|file| file.is_file()).and_then(|file| files::read_pem(&file).ok()).unwrap_or_default();
+        let pem = ca
+            .filter(|file| file.is_file())
+            .and_then(|file| dynamo_transport::read_pem(&file).ok())
+            .unwrap_or_default();
         let mut cluster = RootCertStore::empty();
         cluster
             .add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).map_while(Result::ok));

@@ -1,7 +1,7 @@
 //! `cert issue`: a certificate for a node, an administrator, an operator, a client or a reader.
 
 use clap::ValueEnum;
-use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
+use dynamo_transport::{Clock, Credentials, Issued, Subject};
 
 use crate::authority::node_ids::NodeIds;
 use crate::authority::passphrase::PassphraseArgs;
@@ -101,7 +101,7 @@ impl Subcommand for CertIssue {
         let has_ca = check_existing_ca(&issued, &ca_path, &clock)?;
         issued.write(&certificate, &key)?;
         if !has_ca {
-            files::write(&ca_path, authority.certificate_pem(), 0o644)
+            dynamo_files::write(&ca_path, authority.certificate_pem(), 0o644)
                 .map_err(|error| Problem::file("write", &ca_path, &error))?;
         }
         // A random id must not displace that of an existing node.

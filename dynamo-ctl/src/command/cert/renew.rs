@@ -1,7 +1,7 @@
 //! `cert renew`: issues a certificate again, with a new key and a new expiry.
 
 use dynamo_transport::authority::names_of;
-use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
+use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject};
 
 use crate::app::consent::announce;
 use crate::authority::passphrase::PassphraseArgs;
@@ -145,7 +145,7 @@ fn write(issued: &Issued, certificate: &Path, key: &Path) -> Result<(), Problem>
     for path in [certificate, key] {
         if path.exists() {
             let old = path.with_added_extension("old");
-            files::copy(path, &old).map_err(|error| Problem::file("write", &old, &error))?;
+            dynamo_files::copy(path, &old).map_err(|error| Problem::file("write", &old, &error))?;
         }
     }
     Ok(issued.write(certificate, key)?)
@@ -153,7 +153,7 @@ fn write(issued: &Issued, certificate: &Path, key: &Path) -> Result<(), Problem>
 
 /// Whether the CA file would reject the certificate, as it does before a new CA has been distributed.
 fn is_rejected_by_ca(issued: &Issued, ca: &Path, clock: &Clock) -> bool {
-    let known = files::read_pem(ca).ok();
+    let known = dynamo_transport::read_pem(ca).ok();
     known.is_some_and(|known| {
         Credentials::from_pem(&known, &issued.certificate_pem, &issued.key_pem, clock).is_err()
     })

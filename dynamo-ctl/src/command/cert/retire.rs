@@ -1,7 +1,7 @@
 //! `cert retire`: removes old CAs from `ca.pem`.
 
+use dynamo_transport::Authority;
 use dynamo_transport::authority::{AuthorityInfo, describe};
-use dynamo_transport::{Authority, files};
 
 use crate::app::consent::announce;
 use crate::authority::{ca_paths, cluster_label, read_pem};
@@ -68,6 +68,6 @@ impl Subcommand for CertRetire {
 /// Replaces the file atomically, keeping the previous one as `*.old`.
 fn write(certificate: &Path, pem: &str) -> Result<(), Problem> {
     let old = certificate.with_added_extension("old");
-    files::copy(certificate, &old).map_err(|error| Problem::file("write", &old, &error))?;
-    files::write(certificate, pem, 0o644).map_err(|error| Problem::file("write", certificate, &error))
+    dynamo_files::copy(certificate, &old).map_err(|error| Problem::file("write", &old, &error))?;
+    dynamo_files::write(certificate, pem, 0o644).map_err(|error| Problem::file("write", certificate, &error))
 }

@@ -2,7 +2,7 @@
 
 use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile, Profiles};
-use dynamo_transport::{Credentials, Role, files};
+use dynamo_transport::{Credentials, Role};
 
 use crate::prelude::*;
 
@@ -39,7 +39,7 @@ impl Subcommand for ConfigCheck {
         // The loader reports syntax errors itself, with their line numbers.
         let profiles = app.profiles()?;
         let path = profiles.path().to_owned();
-        let text = files::read_text(&path).map_err(|error| Problem::unreadable(&path, &error))?;
+        let text = dynamo_files::read_text(&path).map_err(|error| Problem::unreadable(&path, &error))?;
         let items = findings(&profiles, &path, &text);
         let head = CheckHead {
             file: path.display().to_string(),

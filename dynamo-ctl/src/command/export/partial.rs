@@ -4,8 +4,6 @@ use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::files;
-
 use crate::bulk::checkpoint;
 use crate::exit::Exit;
 use crate::problem::Problem;
@@ -70,7 +68,7 @@ impl PartialFile {
             return Ok(Some(self.staging.clone()));
         }
         file.sync_all()?;
-        files::take_place(&self.staging, &self.path)?;
+        dynamo_files::take_place(&self.staging, &self.path)?;
         Ok(None)
     }
 }

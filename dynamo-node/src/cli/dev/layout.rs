@@ -19,7 +19,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use dynamo_client::Pair;
-use dynamo_transport::{Role, files};
+use dynamo_transport::Role;
 use dynamo_types::id::Name;
 use etcetera::BaseStrategy;
 
@@ -192,7 +192,7 @@ pub(super) fn node_number(name: &str) -> Option<usize> {
 pub(super) fn write_toml(path: &Path, comment: &str, value: &impl serde::Serialize) -> Result<(), DevError> {
     let text = toml::to_string(value)
         .map_err(|error| DevError::InvalidFile { path: path.to_owned(), reason: error.to_string() })?;
-    files::write(path, &format!("# {comment}\n{text}"), 0o644).map_err(DevError::file("write", path))
+    dynamo_files::write(path, &format!("# {comment}\n{text}"), 0o644).map_err(DevError::file("write", path))
 }
 
 /// Creates a directory and its parents with mode 0700.

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 
-use dynamo_transport::files;
 use dynamo_types::id::Name;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::Partitions;
@@ -81,7 +80,7 @@ impl Manifest {
     /// Loads the manifest, if there is one.
     pub(super) fn read(layout: &Layout) -> Result<Option<Self>, DevError> {
         let invalid = |reason| DevError::InvalidFile { path: layout.marker(), reason };
-        match files::read_text(&layout.marker()) {
+        match dynamo_files::read_text(&layout.marker()) {
             Ok(text) => {
                 let manifest: Self =
                     toml::from_str(&text).map_err(|error| invalid(error.message().to_owned()))?;

@@ -10,7 +10,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 use dynamo_client::node_bundle::NodeBundle;
-use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued, files};
+use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued};
 
 use crate::cli::InstallArgs;
 use crate::config::{Config, ConfigError, Environment, Tls};
@@ -25,7 +25,7 @@ const UNCHANGED: &str = "cannot install the bundle; nothing was changed";
 pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
     let bundle = read_bundle(&args.bundle)?;
     let environment = Environment::new(std::env::vars_os());
-    let before = match files::read_text(&args.config) {
+    let before = match dynamo_files::read_text(&args.config) {
         Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
         read => read.map_err(|source| ConfigError::Unreadable { path: args.config.clone(), source })?,
     };
@@ -45,7 +45,8 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
     let node = identity
         .node
         .ok_or_else(|| bad_bundle(&format!("its certificate is for {identity}, not for a node")))?;
-    let installed = files::read_pem(&config.tls.cert).ok().and_then(|pem| Identity::from_pem(&pem).ok());
+    let installed =
+        dynamo_transport::read_pem(&config.tls.cert).ok().and_then(|pem| Identity::from_pem(&pem).ok());
     preflight::check_with(&config, credentials, node).map_err(|fatal| FatalError {
         error: UNCHANGED.to_owned(),
         ..advice::for_bundle(fatal, &config, &identity, node, installed.as_ref())
@@ -61,7 +62,7 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
     };
     let Tls { ca: ca_file, cert, key } = &config.tls;
     if let Some(old) = &installed {
-        let has_new_ca = files::read_text(ca_file).is_ok_and(|current| current != ca);
+        let has_new_ca = dynamo_files::read_text(ca_file).is_ok_and(|current| current != ca);
         announce(
             old,
             [("CA file", has_new_ca), ("certificate", replacement.is_some()), ("settings", text != before)],
@@ -129,13 +130,17 @@ fn announce(old: &Identity, parts: [(&str, bool); 3]) {
 
 fn keep_copy(path: &Path) -> Result<(), String> {
     let copy = path.with_added_extension("old");
-    let Ok(text) = files::read_pem(path) else { return Ok(()) };
-    files::write(&copy, &text, 0o600).map_err(|error| format!("cannot write {}: {error}", copy.display()))
+    let Ok(text) = dynamo_transport::read_pem(path) else { return Ok(()) };
+    dynamo_files::write(&copy, &text, 0o600)
+        .map_err(|error| format!("cannot write {}: {error}", copy.display()))
 }
 
 fn read_bundle(path: &Path) -> Result<NodeBundle, FatalError> {
-    let text =
-        if path == Path::new("-") { files::read_text_from(io::stdin()) } else { files::read_text(path) };
+    let text = if path == Path::new("-") {
+        dynamo_files::read_text_from(io::stdin())
+    } else {
+        dynamo_files::read_text(path)
+    };
     NodeBundle::parse(&text.map_err(|error| bad_bundle(&format!("cannot read {}: {error}", path.display())))?)
         .map_err(|reason| bad_bundle(&reason))
 }
@@ -166,12 +171,12 @@ fn choose(bundle: &NodeBundle, tls: &Tls) -> Result<Chosen, FatalError> {
     let is_newer = |installed: &String| {
         created(installed).zip(created(&bundle.ca)).is_some_and(|(own, new)| own.0 == new.0 && own.1 > new.1)
     };
-    let ca = files::read_pem(&tls.ca).ok().filter(is_newer).unwrap_or_else(|| bundle.ca.clone());
+    let ca = dynamo_transport::read_pem(&tls.ca).ok().filter(is_newer).unwrap_or_else(|| bundle.ca.clone());
     let identity = Identity::from_pem(&bundle.certificate).map_err(|error| bad_bundle(&error))?;
     let load = |certificate: &str, key: &str| Credentials::from_pem(&ca, certificate, key, &Clock::system());
-    let installed = files::read_pem(&tls.cert)
+    let installed = dynamo_transport::read_pem(&tls.cert)
         .ok()
-        .zip(files::read_pem(&tls.key).ok())
+        .zip(dynamo_transport::read_pem(&tls.key).ok())
         .and_then(|(certificate, key)| load(&certificate, &key).ok());
     let offered = load(&bundle.certificate, &bundle.key);
     let kept = installed.filter(|installed| {
@@ -189,11 +194,12 @@ fn choose(bundle: &NodeBundle, tls: &Tls) -> Result<Chosen, FatalError> {
 
 /// Returns whether the file changed.
 fn write_if_changed(path: &Path, text: &str) -> Result<bool, String> {
-    if files::read_text(path).is_ok_and(|current| current == text) {
+    if dynamo_files::read_text(path).is_ok_and(|current| current == text) {
         return Ok(false);
     }
     // The service has to read these, whatever the umask of the installer is.
     let readable = std::os::unix::fs::PermissionsExt::from_mode(0o644);
-    let written = files::write(path, text, 0o644).and_then(|()| std::fs::set_permissions(path, readable));
+    let written =
+        dynamo_files::write(path, text, 0o644).and_then(|()| std::fs::set_permissions(path, readable));
     written.map(|()| true).map_err(|error| format!("cannot write {}: {error}", path.display()))
 }

@@ -1,6 +1,6 @@
 //! Stores a certificate that `dynamo-ctl cert renew --nodes` has issued for the node's new key.
 
-use dynamo_transport::{Clock, Credentials, Identity, Issued, NewKey, files};
+use dynamo_transport::{Clock, Credentials, Identity, Issued, NewKey};
 
 use crate::config::Tls;
 
@@ -12,8 +12,8 @@ pub(crate) fn store(
     key: Option<NewKey>,
 ) -> Result<(), String> {
     let key_pem = key.ok_or("the node has no new key, probably because it restarted")?.key_pem;
-    let authority =
-        files::read_pem(&tls.ca).map_err(|error| format!("cannot read {}: {error}", tls.ca.display()))?;
+    let authority = dynamo_transport::read_pem(&tls.ca)
+        .map_err(|error| format!("cannot read {}: {error}", tls.ca.display()))?;
     let credentials = Credentials::from_pem(&authority, &certificate_pem, &key_pem, &Clock::system())
         .map_err(|error| error.to_string())?;
     let identity = credentials.identity().clone();

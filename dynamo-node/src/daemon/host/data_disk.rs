@@ -7,7 +7,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use dynamo_cli::sandbox::is_service;
-use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
 
 use super::mounts::{Mounts, real_path, unescape};
@@ -61,7 +60,7 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
     }
     let path = record_path(config);
     let data_dir = real_path(&config.data_dir);
-    let record = files::read_text(&path).ok().and_then(|text| toml::from_str::<Record>(&text).ok());
+    let record = dynamo_files::read_text(&path).ok().and_then(|text| toml::from_str::<Record>(&text).ok());
     if let Some(record) = record
         && std::path::absolute(&config.data_dir).is_ok_and(|own| own == record.data_dir)
         && !mounts.is_mount_point(&record.mount_point)
@@ -92,7 +91,7 @@ pub(crate) fn remember(config: &Config, mounts: &Mounts) {
     };
     let record = Record { data_dir, mount_point: point.to_owned(), boot: boot_of(&real) };
     let text = toml::to_string(&record).map_err(std::io::Error::other);
-    if let Err(error) = text.and_then(|text| files::write(&path, &text, 0o644)) {
+    if let Err(error) = text.and_then(|text| dynamo_files::write(&path, &text, 0o644)) {
         tracing::info!(target: LOG_TARGET, path = %path.display(), %error, "cannot record the data disk; its absence is noticed only if {FSTAB} lists it");
     }
 }

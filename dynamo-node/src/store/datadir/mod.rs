@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 
 use dynamo_core::durable::PersistentState;
-use dynamo_transport::files::{self, Writers};
+use dynamo_files::Writers;
 use dynamo_types::id::{Boot, ClusterId, NodeId};
 use dynamo_types::wire::Protocol;
 
@@ -47,7 +47,7 @@ pub(crate) struct DataDir {
 impl DataDir {
     /// Locks a directory, creating it if needed, and checks that it belongs to this node.
     pub(crate) fn take(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, OpenError> {
-        files::create_directory(path, 0o700).map_err(OpenError::at(path))?;
+        dynamo_files::create_directory(path, 0o700).map_err(OpenError::at(path))?;
         let owner = format!("cluster {cluster}\nnode {node}\n");
         let protocol = AtomicU16::new(Protocol::FIRST.number());
         let watermark = SyncWatermark::default();
@@ -112,7 +112,7 @@ impl DataDir {
     /// Creates the engine's directory with mode 0700.
     pub(crate) fn make_database(&self) -> Result<(), OpenError> {
         let path = self.database();
-        files::create_directory(&path, 0o700).map_err(OpenError::at(&path))
+        dynamo_files::create_directory(&path, 0o700).map_err(OpenError::at(&path))
     }
 
     /// The last recorded incarnation.
@@ -251,7 +251,7 @@ impl DataDir {
     }
 
     fn write<T: AsRef<[u8]>>(&self, name: &str, text: impl FnOnce(&Metadata) -> T) -> io::Result<()> {
-        files::replace(&self.path.join(name), 0o600, Writers::One, |file| {
+        dynamo_files::replace(&self.path.join(name), 0o600, Writers::One, |file| {
             file.write_all(text(&file.metadata()?).as_ref())
         })
     }
@@ -260,7 +260,9 @@ impl DataDir {
         let path = self.path.join(name);
         match fs::remove_file(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed.and_then(|()| files::sync_directory(&self.path)).map_err(OpenError::at(&path)),
+            removed => {
+                removed.and_then(|()| dynamo_files::sync_directory(&self.path)).map_err(OpenError::at(&path))
+            }
         }
     }
 }

@@ -5,8 +5,6 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::files;
-
 pub(crate) struct Salvage(PathBuf);
 
 impl Salvage {
@@ -17,8 +15,8 @@ impl Salvage {
     /// Moves a file or directory here and returns its new path.
     pub(crate) fn take(&self, path: &Path) -> io::Result<PathBuf> {
         let place = self.place(path)?;
-        files::take_place(path, &place)?;
-        path.parent().map_or(Ok(()), files::sync_directory)?;
+        dynamo_files::take_place(path, &place)?;
+        path.parent().map_or(Ok(()), dynamo_files::sync_directory)?;
         Ok(place)
     }
 
@@ -26,13 +24,13 @@ impl Salvage {
     pub(crate) fn keep(&self, path: &Path) -> io::Result<PathBuf> {
         let place = self.place(path)?;
         fs::hard_link(path, &place)?;
-        files::sync_directory(&self.0)?;
+        dynamo_files::sync_directory(&self.0)?;
         Ok(place)
     }
 
     /// An unused path for a file.
     fn place(&self, path: &Path) -> io::Result<PathBuf> {
-        files::create_directory(&self.0, 0o777)?;
+        dynamo_files::create_directory(&self.0, 0o777)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let mut places = (1_u32..).map(|number| self.0.join(format!("{name}.{number}")));
         places.find(|place| !place.exists()).ok_or_else(|| io::Error::other("no unused file name"))

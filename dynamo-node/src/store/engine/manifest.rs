@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, Cursor, Read, Write};
 use std::path::Path;
 
-use dynamo_transport::files::{self, Writers};
+use dynamo_files::Writers;
 use lsm_tree::{AbstractTree, AnyTree, Config, Guard, SeqNo, SequenceNumberCounter};
 use sfa::{Reader, Writer};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
@@ -196,7 +196,7 @@ pub(crate) fn unless_damaged<T>(result: EngineResult<T>) -> EngineResult<Option<
 /// Adds a manifest and makes it current. The engine deletes all others when it opens the keyspace.
 pub(crate) fn install(dir: &Path, version: u64, manifest: &[u8]) -> io::Result<()> {
     let write = |name: &str, bytes: &[u8]| {
-        files::replace(&dir.join(name), 0o666, Writers::One, |file| file.write_all(bytes))
+        dynamo_files::replace(&dir.join(name), 0o666, Writers::One, |file| file.write_all(bytes))
     };
     write(&format!("v{version}"), manifest)?;
     write("current", &pointer(version, manifest))

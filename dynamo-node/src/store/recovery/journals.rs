@@ -11,7 +11,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::files::{self, Writers};
+use dynamo_files::Writers;
 
 use super::data_loss::{DataLoss, Extent};
 use crate::store::datadir::salvage::Salvage;
@@ -79,7 +79,7 @@ pub(crate) fn validate(
 /// Without a journal the engine restarts its sequence numbers at zero, and old rows would hide new writes.
 fn ensure_journal(database: &Path, salvage: &Salvage) -> io::Result<()> {
     if list(database, salvage)?.is_empty() {
-        files::replace(&database.join("0.jnl"), 0o666, Writers::One, |_| Ok(()))?;
+        dynamo_files::replace(&database.join("0.jnl"), 0o666, Writers::One, |_| Ok(()))?;
     }
     Ok(())
 }
@@ -149,5 +149,5 @@ fn rewrite(file: &File, bytes: &[u8]) -> io::Result<()> {
 fn replace(path: &Path, bytes: &[u8], salvage: &Salvage) -> io::Result<()> {
     let place = salvage.keep(path)?;
     tracing::warn!(kept = %place.display(), "preserved the corrupt journal");
-    files::replace(path, 0o666, Writers::One, |file| rewrite(file, bytes))
+    dynamo_files::replace(path, 0o666, Writers::One, |file| rewrite(file, bytes))
 }

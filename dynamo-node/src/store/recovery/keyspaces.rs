@@ -9,8 +9,6 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::files;
-
 use super::data_loss::{DataLoss, Extent};
 use super::manifests::{Choice, Manifests, Verdict, clear};
 use crate::store::config::StoreConfig;
@@ -47,7 +45,7 @@ impl<'a> Keyspaces<'a> {
     /// Makes sure that the engine finds every keyspace of a store that was in use.
     pub(crate) fn repair(&self, losses: &mut DataLoss<'_>) -> Result<(), OpenError> {
         let at = || OpenError::at(&self.dir);
-        files::create_directory(&self.dir, 0o777).map_err(at())?;
+        dynamo_files::create_directory(&self.dir, 0o777).map_err(at())?;
         clear(&self.scratch).map_err(OpenError::at(&self.scratch))?;
         self.take_strays().map_err(at())?;
         self.guard_counts().map_err(at())?;
@@ -113,7 +111,7 @@ impl<'a> Keyspaces<'a> {
     /// Preserves the tables that the engine will delete because the manifest does not list them.
     fn keep_unlisted(&self, dir: &Path, pruned: &Pruned) -> io::Result<()> {
         let tables = dir.join("tables");
-        files::create_directory(&tables, 0o777)?;
+        dynamo_files::create_directory(&tables, 0o777)?;
         for table in numbered(&tables, "", "")? {
             if !pruned.tables.contains_key(&table) {
                 self.damaged.keep(&tables.join(table.to_string()))?;
@@ -137,7 +135,7 @@ impl<'a> Keyspaces<'a> {
 
     fn make_empty(&self, dir: &Path) -> Result<(), OpenError> {
         check(dir).map_err(|error| self.directory.unreadable(error.to_string()))?;
-        files::sync_directory(&self.dir).map_err(OpenError::at(&self.dir))
+        dynamo_files::sync_directory(&self.dir).map_err(OpenError::at(&self.dir))
     }
 
     fn folder_of(&self, numbers: &BTreeMap<&'static str, u64>, space: Space) -> Result<PathBuf, OpenError> {
@@ -193,7 +191,7 @@ impl<'a> Keyspaces<'a> {
         if names.try_exists()? {
             self.damaged.take(names)?;
         }
-        files::take_place(&self.scratch.join("keyspaces").join(NAMES.to_string()), names)?;
+        dynamo_files::take_place(&self.scratch.join("keyspaces").join(NAMES.to_string()), names)?;
         fs::remove_dir_all(&self.scratch)
     }
 

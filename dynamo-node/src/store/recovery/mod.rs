@@ -19,7 +19,7 @@ use std::path::Path;
 
 use byteview::ByteView;
 use dynamo_core::durable::{Recovery, next_boot};
-use dynamo_transport::files::{self, Writers};
+use dynamo_files::Writers;
 use dynamo_types::id::Boot;
 use dynamo_types::level::Durability;
 
@@ -167,7 +167,7 @@ fn complete(path: &Path, text: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|found| found == text) {
         return Ok(());
     }
-    files::replace(path, 0o666, Writers::One, |file| file.write_all(text))
+    dynamo_files::replace(path, 0o666, Writers::One, |file| file.write_all(text))
 }
 
 /// Opens the database, replacing any keyspace that prevents it.

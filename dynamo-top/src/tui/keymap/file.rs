@@ -16,7 +16,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use dynamo_client::suggest::near;
-use dynamo_transport::files;
 use dynamo_types::id::Name;
 use etcetera::BaseStrategy;
 use toml::Spanned;
@@ -82,7 +81,7 @@ impl Keymap {
 
     /// Reads a key-map file, which must exist unless `is_optional`.
     pub fn read(path: &Path, is_optional: bool) -> Result<Self, KeymapLoadError> {
-        match files::read_text(path) {
+        match dynamo_files::read_text(path) {
             Ok(text) => Self::parse(&text)
                 .map_err(|errors| KeymapLoadError::Invalid { path: path.to_owned(), errors }),
             Err(error) if is_optional && error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),

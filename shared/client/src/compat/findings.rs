@@ -6,13 +6,13 @@ use std::fmt;
 use std::str::FromStr;
 
 pub use super::facts::Facts;
-use crate::peer_cache::LastSeen;
 use crate::findings::checkup::Checkup;
 use crate::findings::codes::{NotACode, find_code};
 use crate::findings::thresholds::Knob;
 use crate::findings::{
     Adjustments, Check, Criteria, Diagnosis, Risk, Severity, Step, Viewpoint, absence, causes,
 };
+use crate::peer_cache::LastSeen;
 
 macro_rules! codes {
     ($($variant:ident),+) => {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use dynamo_transport::files;
 use dynamo_types::id::Name;
 use serde::Deserialize;
 
@@ -42,7 +41,8 @@ impl Deployment {
     }
 
     fn read(path: &Path) -> Option<Self> {
-        let parsed: Self = toml::from_str(&files::read_text(path.is_file().then_some(path)?).ok()?).ok()?;
+        let parsed: Self =
+            toml::from_str(&dynamo_files::read_text(path.is_file().then_some(path)?).ok()?).ok()?;
         let relative = env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Some(Self { file: relative.unwrap_or(path).to_owned(), ..parsed })
     }

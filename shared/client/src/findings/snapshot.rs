@@ -24,9 +24,9 @@ use dynamo_types::wire::vitals::{Absentee, Episode, EpisodeKind};
 use super::facts::{AuthorityFacts, Background, CertificateFacts, Recent};
 pub(crate) use super::rules::clock_skew::Offset;
 use super::{Criteria, Viewpoint, remedy};
-use crate::peer_cache::LastSeen;
 use crate::health::sites::Sites;
 use crate::health::{Demand, PartitionHealth, Presence, Quorums, is_cut_off};
+use crate::peer_cache::LastSeen;
 use crate::zones::{Observation, Topology};
 
 /// The window for rates and latencies, in seconds.

@@ -9,7 +9,7 @@ use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Client, unexpected_response};
-use crate::error::{ClientError, AttemptError};
+use crate::error::{AttemptError, ClientError};
 use crate::request::call::{Completed, failed};
 use crate::request::route::Candidate;
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::{Identity, files};
+use dynamo_transport::Identity;
 use dynamo_types::id::Name;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, Status};
 use dynamo_types::wire::node::ValidityPeriod;
@@ -237,7 +237,8 @@ fn unstaged(view: &ClusterView, node: &NodeView) -> Option<Name> {
 
 /// Read from the file, because the released `CertificateFacts` cannot gain a field.
 fn validity(file: &Path) -> Option<ValidityPeriod> {
-    let identity = Identity::from_pem(&files::read_pem(file.is_file().then_some(file)?).ok()?).ok()?;
+    let identity =
+        Identity::from_pem(&dynamo_transport::read_pem(file.is_file().then_some(file)?).ok()?).ok()?;
     Some(ValidityPeriod::from_seconds(identity.not_before, identity.not_after))
 }
 

@@ -16,11 +16,11 @@ use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS, SERVICE};
 use super::schedule::telemetry;
 use super::source::DISK_SAMPLES;
 use super::{Collector, NOTICED_MS};
-use crate::poll;
 use crate::clock::now_ms;
 use crate::error::ClientError;
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::viewpoint::summary;
+use crate::poll;
 use crate::status::{Answers, Observer};
 
 /// A request and its timed response.

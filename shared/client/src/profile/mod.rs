@@ -26,7 +26,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use dynamo_transport::{Credentials, CredentialsError, Role, files};
+use dynamo_transport::{Credentials, CredentialsError, Role};
 use dynamo_types::error::Failure;
 use dynamo_types::id::Name;
 use dynamo_types::wire::Plane;
@@ -250,7 +250,7 @@ impl Profiles {
     /// Loads a file, by default [`Profiles::default_path`]. A missing file is treated as empty.
     pub fn load(path: Option<&Path>) -> Result<Self, ProfileError> {
         let path = path.map_or_else(Self::default_path, |path| Ok(path.to_owned()))?;
-        match files::read_text(&path) {
+        match dynamo_files::read_text(&path) {
             Ok(text) => Self::parse(path, &text),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Self::parse(path, ""),
             Err(source) => Err(ProfileError::File { verb: "read", path, source }),
@@ -384,9 +384,9 @@ fn place(text: &str, at: usize) -> String {
 
 fn write_atomically(path: &Path, text: &str) -> io::Result<()> {
     if let Some(folder) = path.parent() {
-        files::create_directory(folder, 0o700)?;
+        dynamo_files::create_directory(folder, 0o700)?;
     }
-    files::replace(path, 0o600, files::Writers::Several, |file| file.write_all(text.as_bytes()))
+    dynamo_files::replace(path, 0o600, dynamo_files::Writers::Several, |file| file.write_all(text.as_bytes()))
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use dynamo_transport::Identity;
 use dynamo_transport::authority::AuthorityInfo;
-use dynamo_transport::{Identity, files};
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::wire::vitals::CertificateSummary;
 
@@ -55,7 +55,7 @@ impl Viewpoint {
 }
 
 fn authorities_in(file: &Path) -> Vec<AuthorityInfo> {
-    files::read_pem(file).ok().and_then(|pem| AuthorityInfo::all_in(&pem).ok()).unwrap_or_default()
+    dynamo_transport::read_pem(file).ok().and_then(|pem| AuthorityInfo::all_in(&pem).ok()).unwrap_or_default()
 }
 
 /// Whether a directory has the key of a trusted CA. A certificate from a retired one would lock its holder out.
@@ -66,7 +66,7 @@ fn can_sign(dir: &Path, trusted: &[AuthorityInfo]) -> bool {
 }
 
 fn identity(file: &Path) -> Option<Identity> {
-    Identity::from_pem(&files::read_pem(file).ok()?).ok()
+    Identity::from_pem(&dynamo_transport::read_pem(file).ok()?).ok()
 }
 
 fn issued() -> BTreeMap<NodeId, (PathBuf, CertificateSummary)> {

@@ -94,7 +94,8 @@ pub(super) async fn dial_and_attempt(
     // The task ends when the set is dropped.
     let mut task = JoinSet::new();
     task.spawn(async move {
-        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(AttemptError::Link)?;
+        let connection =
+            pool.connection(address, Plane::Client, deadline).await.map_err(AttemptError::Link)?;
         attempt(connection, request, deadline, sent).await
     });
     let ended = task.join_next().await.expect("one was spawned");
@@ -116,7 +117,8 @@ async fn attempt(
     let received = connection.packets_heard();
     sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), received });
     let answer = connection.ask_without_deadline(request).await.map_err(AttemptError::Link)?;
-    decode_from(protocol, "response", &answer).map_err(|error| AttemptError::UnexpectedResponse(error.to_string()))
+    decode_from(protocol, "response", &answer)
+        .map_err(|error| AttemptError::UnexpectedResponse(error.to_string()))
 }
 
 /// The node is too old for this request, so nothing was sent.

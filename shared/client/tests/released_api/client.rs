@@ -26,7 +26,7 @@ mod conflicts {
 }
 
 mod error {
-    use dynamo_client::error::{Attempt, Attempts, ClientError, AttemptError};
+    use dynamo_client::error::{Attempt, AttemptError, Attempts, ClientError};
     use dynamo_client::profile::ProfileError;
     use dynamo_transport::error::LinkError;
     use dynamo_types::error::Failure;
@@ -160,9 +160,9 @@ mod findings_units {
 }
 
 mod findings_viewpoint {
-    use dynamo_client::peer_cache::LastSeen;
     use dynamo_client::findings::facts::{AuthorityFacts, CertificateFacts};
     use dynamo_client::findings::viewpoint::Viewpoint;
+    use dynamo_client::peer_cache::LastSeen;
     use dynamo_types::id::NodeId;
     use dynamo_types::wire::vitals::CertificateSummary;
     use std::collections::BTreeMap;

@@ -201,9 +201,9 @@ mod largest {
 
 mod look {
     use dynamo_client::error::ClientError;
-    use dynamo_client::status::{Answers, Observer};
     use dynamo_client::profile::Profile;
     use dynamo_client::settings::Settings;
+    use dynamo_client::status::{Answers, Observer};
     use dynamo_transport::credentials::Credentials;
     use dynamo_transport::identity::Identity;
     use dynamo_types::id::BucketId;

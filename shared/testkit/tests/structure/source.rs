@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The directories of the crates that the three programs are built from.
-pub(crate) const SHIPPED: [&str; 9] = [
+pub(crate) const SHIPPED: [&str; 10] = [
     "shared",
+    "shared/files",
     "shared/transport",
     "shared/client",
     "shared/cli",

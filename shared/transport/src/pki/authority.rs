@@ -16,10 +16,9 @@ use time::OffsetDateTime;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::files;
-use crate::files::pem;
 use crate::pki::credentials::date;
 use crate::pki::identity::{Identity, NotAnIdentity, READER, Role, hexadecimal, uri_of};
+use crate::pki::pem;
 use crate::pki::renewal::replacement_steps;
 use crate::pki::tls::NODE_DNS_NAME;
 use crate::settings::Clock;
@@ -217,11 +216,11 @@ impl Authority {
             let path = path.to_owned();
             move |source| AuthorityError::File { verb: "read", path, source }
         };
-        if let Some(mode) = files::exposed_mode(key).map_err(failed(key))? {
+        if let Some(mode) = dynamo_files::exposed_mode(key).map_err(failed(key))? {
             return Err(AuthorityError::KeyExposed { path: key.to_owned(), mode });
         }
-        let certificate_pem = files::read_pem(certificate).map_err(failed(certificate))?;
-        let key_pem = files::read_pem(key).map_err(failed(key))?;
+        let certificate_pem = pem::read_pem(certificate).map_err(failed(certificate))?;
+        let key_pem = pem::read_pem(key).map_err(failed(key))?;
         Self::from_pem(&certificate_pem, &key_pem)
     }
 
@@ -392,7 +391,7 @@ fn write_pair(
 }
 
 fn write(path: &Path, contents: &str, mode: u32) -> Result<(), AuthorityError> {
-    files::write(path, contents, mode).map_err(|source| AuthorityError::File {
+    dynamo_files::write(path, contents, mode).map_err(|source| AuthorityError::File {
         verb: "write",
         path: path.to_owned(),
         source,

@@ -11,10 +11,9 @@ use rustls::CertificateError;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::sign::CertifiedKey;
 
-use crate::files;
-use crate::files::pem;
 use crate::pki::authority::AuthorityInfo;
 use crate::pki::identity::{Identity, NotAnIdentity, Role};
+use crate::pki::pem;
 use crate::pki::reset_keys::ResetSecrets;
 use crate::pki::tls;
 use crate::pki::trust::Trust;
@@ -294,14 +293,14 @@ pub(crate) fn matching_key(
 }
 
 pub(crate) fn read_pem(path: &Path) -> Result<String, CredentialsError> {
-    files::read_pem(path).map_err(|source| CredentialsError::Unreadable { path: path.to_owned(), source })
+    pem::read_pem(path).map_err(|source| CredentialsError::Unreadable { path: path.to_owned(), source })
 }
 
 /// The group may read a key: that is how Kubernetes and Debian's `ssl-cert` group hand one to a service.
 pub(crate) fn read_key(path: &Path) -> Result<String, CredentialsError> {
-    match files::exposed_mode(path) {
+    match dynamo_files::exposed_mode(path) {
         Err(source) => Err(CredentialsError::Unreadable { path: path.to_owned(), source }),
-        Ok(Some(mode)) if !files::is_shared_with_group_only(mode) => {
+        Ok(Some(mode)) if !dynamo_files::is_shared_with_group_only(mode) => {
             Err(CredentialsError::KeyExposed { path: path.to_owned(), mode })
         }
         Ok(_) => read_pem(path),

@@ -16,7 +16,7 @@ use dynamo_types::wire::Plane;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::files::pem;
+use crate::pki::pem;
 
 const SCHEME: &str = "dynamo://";
 

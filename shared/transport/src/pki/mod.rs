@@ -3,6 +3,7 @@
 pub mod authority;
 pub mod credentials;
 pub mod identity;
+pub(crate) mod pem;
 pub(crate) mod renewal;
 pub(crate) mod reset_keys;
 pub(crate) mod revocation;

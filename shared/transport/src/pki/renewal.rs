@@ -4,8 +4,7 @@ use std::path::Path;
 
 use rcgen::{KeyPair, PKCS_ED25519};
 
-use crate::files;
-use crate::files::pem;
+use crate::pki::pem;
 
 /// A key that awaits its certificate.
 #[doc(hidden)]
@@ -40,7 +39,7 @@ pub(crate) fn replacement_steps<'a>(
     }
     let new_certificate = (certificate, certificate_pem.to_owned(), 0o644);
     let new_key = (key, key_pem.to_owned(), 0o600);
-    match files::read_pem(key).ok().filter(|old| pem::private_key(old).is_ok()) {
+    match pem::read_pem(key).ok().filter(|old| pem::private_key(old).is_ok()) {
         Some(old) => vec![(key, [&old, "\n", key_pem].concat(), 0o600), new_certificate, new_key],
         None => vec![new_key, new_certificate],
     }
@@ -69,7 +68,7 @@ mod tests {
                 for (path, contents, mode) in
                     replacement_steps(&certificate, &renewed, &key, &new.key_pem).into_iter().take(completed)
                 {
-                    files::write(path, &contents, mode).unwrap();
+                    dynamo_files::write(path, &contents, mode).unwrap();
                 }
                 let loaded = Credentials::read(&ca, &certificate, &key).unwrap();
                 assert_eq!(loaded.certificate_pem() == renewed, completed >= 2);

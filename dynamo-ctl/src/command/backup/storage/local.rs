@@ -5,7 +5,7 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::sync::OnceLock;
 
-use dynamo_transport::files::{create_directory, sync_directory};
+use dynamo_files::{create_directory, sync_directory};
 use tempfile::NamedTempFile;
 
 use super::{Staged, Storage, taken};

@@ -1,7 +1,7 @@
 //! The administrator's certificate and profile.
 
 use dynamo_client::{Pair, Profile};
-use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
+use dynamo_transport::{Clock, Credentials, Issued, Subject};
 
 use super::issuer::{Issuer, is_fresh};
 use super::report::Prepared;
@@ -78,6 +78,6 @@ impl AdminFiles {
         if let Some(replacement) = &self.replacement {
             replacement.write(&certificate, &key)?;
         }
-        files::write(&ca_file, ca, 0o644).map_err(|error| Problem::file("write", &ca_file, &error))
+        dynamo_files::write(&ca_file, ca, 0o644).map_err(|error| Problem::file("write", &ca_file, &error))
     }
 }

@@ -2,7 +2,7 @@
 
 use dynamo_client::node_bundle::NodeBundle;
 use dynamo_transport::authority::names_of;
-use dynamo_transport::{Identity, Subject, Window, files};
+use dynamo_transport::{Identity, Subject, Window};
 use dynamo_types::wire::cluster::Status;
 
 use super::issuer::{Issuer, is_fresh};
@@ -18,7 +18,7 @@ pub(super) fn path(base: &Path, name: &Name) -> PathBuf {
 }
 
 pub(super) fn read(base: &Path, name: &Name) -> Option<NodeBundle> {
-    NodeBundle::parse(&files::read_text(&path(base, name)).ok()?).ok()
+    NodeBundle::parse(&dynamo_files::read_text(&path(base, name)).ok()?).ok()
 }
 
 /// The node id, if the bundle is for this name.
@@ -35,7 +35,7 @@ pub(super) struct Bundle {
 impl Bundle {
     pub(super) fn write(&self) -> Result<(), Problem> {
         let path = &self.row.path;
-        files::write(path, &self.contents.to_text(), 0o600)
+        dynamo_files::write(path, &self.contents.to_text(), 0o600)
             .map_err(|error| Problem::file("write", path, &error))
     }
 }

@@ -1,8 +1,8 @@
 //! Refuses to prepare with a CA that is not the cluster's own.
 
 use dynamo_client::Profile;
+use dynamo_transport::Authority;
 use dynamo_transport::authority::{AuthorityInfo, describe};
-use dynamo_transport::{Authority, files};
 use dynamo_types::id::ClusterId;
 
 use super::bundle;
@@ -26,7 +26,7 @@ pub(super) fn local_files(
     let is_ours = |pem: &str| cluster.is_some() && cluster_of(pem) == cluster;
     let has_our_ca = |profile: &Profile| {
         (cluster.is_some() && !profile.ca.exists())
-            || files::read_pem(&profile.ca).is_ok_and(|pem| is_ours(&pem))
+            || dynamo_transport::read_pem(&profile.ca).is_ok_and(|pem| is_ours(&pem))
     };
     if !profile.is_none_or(has_our_ca) {
         let error = format!("profile {name} exists, and belongs to another CA; nothing was changed");
@@ -35,7 +35,7 @@ pub(super) fn local_files(
         )));
     }
     let admin_file = base.join("admin/ca.pem");
-    let admin = files::read_pem(&admin_file).ok();
+    let admin = dynamo_transport::read_pem(&admin_file).ok();
     let bundles =
         file.nodes.keys().filter_map(|name| Some((bundle::path(base, name), bundle::read(base, name)?.ca)));
     let mut all = admin.clone().map(|pem| (base.join("admin"), pem)).into_iter().chain(bundles);

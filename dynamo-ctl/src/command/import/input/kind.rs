@@ -3,7 +3,7 @@
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use clap::{Args, ValueEnum};
-use dynamo_transport::files::TextReader;
+use dynamo_files::TextReader;
 
 use super::table::{Columns, Layout, Table};
 use super::unpack::unpack;

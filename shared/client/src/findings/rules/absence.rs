@@ -9,11 +9,11 @@ use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::vitals::LastWords;
 
 use super::quorums;
-use crate::peer_cache::LastSeen;
 pub use crate::compat::findings::{last_seen, nobody};
 use crate::findings::format::{abbreviate, count, time};
 use crate::findings::renewal::Renewal;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity, Step, Viewpoint, remedy};
+use crate::peer_cache::LastSeen;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let members = snapshot.nodes.iter().filter(|node| node.status != Status::Lost);

@@ -90,9 +90,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
 fn flapping(snapshot: &ClusterSnapshot, node: &Member, series: Series) -> Diagnosis {
     let name = &node.name;
     let episodes = node.observed.iter().flat_map(|report| report.episodes());
-    let stalls = episodes.filter(|episode| {
-        episode.kind == EpisodeKind::Pause && episode.until_ms > Some(series.first_ms)
-    });
+    let stalls = episodes
+        .filter(|episode| episode.kind == EpisodeKind::Pause && episode.until_ms > Some(series.first_ms));
     let advice = match &node.observed {
         Err(_) => "check its network, and its host for pauses",
         Ok(_) if stalls.count() as u64 >= series.count => {

@@ -27,7 +27,7 @@ use foldhash::HashMap;
 use tokio::time::{Instant, sleep_until};
 
 use crate::clock::{StampClock, now_ms};
-use crate::error::{Attempt, Attempts, ClientError, AttemptError, is_site_unavailable, without_cause};
+use crate::error::{Attempt, AttemptError, Attempts, ClientError, is_site_unavailable, without_cause};
 use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
@@ -509,7 +509,8 @@ impl<'a> CallState<'a> {
             Err(AttemptError::Failure(old))
                 if matches!(self.call.verb, Verb::Update(_) | Verb::TraceUpdate(_)) =>
             {
-                self.failed_attempts.push(Attempt { node: candidate.name, cause: AttemptError::Failure(old) });
+                self.failed_attempts
+                    .push(Attempt { node: candidate.name, cause: AttemptError::Failure(old) });
                 let failure = Failure::Refused { reason: UPDATES_NEED_UPGRADE.to_owned() };
                 return Some(Err(ClientError::Failed { failure, attempts: self.give_up().into_attempts() }));
             }

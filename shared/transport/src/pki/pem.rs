@@ -4,6 +4,10 @@
 //! Errors never quote the input, which may be a private key.
 
 use dynamo_types::text;
+use std::fs::File;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
@@ -22,6 +26,12 @@ const OTHER_BLOCKS: [(&str, &str); 5] = [
     ("PKCS7", "it is PKCS #7: convert it with `openssl pkcs7 -print_certs -in FILE -out FILE.pem`"),
     ("PUBLIC KEY", "it is a public key"),
 ];
+
+/// Reads a PEM file and normalizes its line breaks. Errors never include the file's contents.
+pub fn read_pem(path: &Path) -> io::Result<String> {
+    read(&dynamo_files::read(File::open(path)?)?)
+        .map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
+}
 
 /// Decodes a PEM file and normalizes its line breaks.
 pub(crate) fn read(bytes: &[u8]) -> Result<String, String> {

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use super::{GROUP_READ, is_shared_with_group_only};
 
 /// How many processes may replace a file at once.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Writers {
     /// The temporary file is `NAME.new`, so the next write removes what a crash has left.
@@ -31,7 +30,6 @@ impl Writers {
 
 /// Creates or replaces a file with what `fill` writes. A crash leaves either the old or the new contents, and
 /// only the new ones once this has returned. The umask applies to `mode`.
-#[doc(hidden)]
 pub fn replace(
     path: &Path,
     mode: u32,
@@ -54,7 +52,6 @@ pub fn replace(
 }
 
 /// Like [`replace`], but keeps the file's owner, and creates missing directories with mode 0700.
-#[doc(hidden)]
 pub fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     create_directory(parent_dir(path), 0o700)?;
     replace(path, mode, Writers::One, |file| {
@@ -70,7 +67,6 @@ pub fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
 }
 
 /// Like [`replace`], with the contents and mode of another file.
-#[doc(hidden)]
 pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
     let mut source = File::open(from)?;
     replace(to, 0o600, Writers::One, |file| {
@@ -81,7 +77,6 @@ pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Replaces a file without any sync, so that a slow disk delays no tool. A crash may leave it empty, which
 /// its readers must tolerate. Missing directories are created with mode 0700.
-#[doc(hidden)]
 #[expect(clippy::disallowed_methods, reason = "a cache may be lost")]
 pub fn write_cache(path: &Path, contents: &[u8]) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(parent_dir(path))?;
@@ -98,7 +93,6 @@ pub fn take_place(temp_path: &Path, path: &Path) -> io::Result<()> {
 }
 
 /// Durably creates a directory and its missing parents.
-#[doc(hidden)]
 pub fn create_directory(path: &Path, mode: u32) -> io::Result<()> {
     let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
     let missing: Vec<&Path> = path.ancestors().take_while(is_missing).collect();

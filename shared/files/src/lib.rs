@@ -1,8 +1,9 @@
 //! Size-limited reads of configuration, certificate and key files, durable writes, and permission checks for
 //! private files.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod durable;
-pub(crate) mod pem;
 mod text_reader;
 
 use std::fs::{self, File};
@@ -12,9 +13,9 @@ use std::path::Path;
 
 use dynamo_types::text;
 
-#[doc(hidden)]
-pub use self::durable::{Writers, copy, create_directory, replace, write, write_cache};
-pub use self::durable::{sync_directory, take_place};
+pub use self::durable::{
+    Writers, copy, create_directory, replace, sync_directory, take_place, write, write_cache,
+};
 pub use self::text_reader::TextReader;
 
 /// The size limit for configuration, certificate and key files, far above their normal size.
@@ -31,17 +32,12 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 }
 
 /// Like [`read_text`], from a stream.
-#[doc(hidden)]
 pub fn read_text_from(source: impl Read) -> io::Result<String> {
     text::decode(&read(source)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
 }
 
-/// Reads a PEM file and normalizes its line breaks. Errors never include the file's contents.
-pub fn read_pem(path: &Path) -> io::Result<String> {
-    pem::read(&read(File::open(path)?)?).map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
-}
-
-fn read(source: impl Read) -> io::Result<Vec<u8>> {
+/// Reads a stream of up to [`TEXT_BYTES_MAX`] bytes.
+pub fn read(source: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > TEXT_BYTES_MAX {
@@ -52,13 +48,13 @@ fn read(source: impl Read) -> io::Result<Vec<u8>> {
 }
 
 /// Returns a file's mode if group or others have any access to it.
-pub(crate) fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
+pub fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
     let mode = fs::metadata(path)?.mode() & 0o7777;
     Ok((mode & GROUP_AND_OTHERS != 0).then_some(mode))
 }
 
 /// Whether the only access besides the owner's is read access for the group.
-pub(crate) fn is_shared_with_group_only(mode: u32) -> bool {
+pub fn is_shared_with_group_only(mode: u32) -> bool {
     mode & GROUP_AND_OTHERS == GROUP_READ
 }
 
