@@ -337,7 +337,7 @@ impl Listener {
     }
 
     async fn handshake(&self, stream: TcpStream, from: SocketAddr) -> io::Result<(Box<dyn Stream>, Auth)> {
-        let acceptor = self.tls.borrow().acceptor().map_err(io::Error::other)?;
+        let acceptor = self.tls.borrow().acceptor();
         let stream = acceptor.accept(stream).await.inspect_err(|error| {
             self.backend.record_refusal(from, "not-admitted", &error.to_string());
         })?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_transport::{Credentials, CredentialsError, ServerCertificate};
-use tokio_rustls::{TlsAcceptor, rustls};
+use tokio_rustls::TlsAcceptor;
 
 use super::GatewayConfig;
 
@@ -22,11 +22,11 @@ impl GatewayTls {
         Ok(Self { credentials: credentials.clone(), certificate })
     }
 
-    pub(super) fn acceptor(&self) -> Result<TlsAcceptor, rustls::Error> {
+    pub(super) fn acceptor(&self) -> TlsAcceptor {
         let config = match &self.certificate {
-            Some(certificate) => self.credentials.tcp_server_with(certificate)?,
-            None => self.credentials.tcp_server()?,
+            Some(certificate) => self.credentials.tcp_server_with(certificate),
+            None => self.credentials.tcp_server(),
         };
-        Ok(Arc::new(config).into())
+        Arc::new(config).into()
     }
 }

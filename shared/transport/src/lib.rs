@@ -38,8 +38,6 @@ pub use pki::pem::read_pem;
 pub use pki::renewal::NewKey;
 pub use pki::revocation::serial_in_certificate;
 pub use pki::server_certificate::ServerCertificate;
-#[doc(hidden)]
-pub use pki::tls::crypto_provider;
 pub use pool::Pool;
 pub use settings::{Clock, QUICK_PAYLOAD_BYTES_MAX, Settings};
 pub use turned_away::TurnedAway;

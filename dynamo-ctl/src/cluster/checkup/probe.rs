@@ -167,7 +167,7 @@ mod tests {
             &issued.key_pem,
             &Clock::system(),
         );
-        let acceptor = TlsAcceptor::from(Arc::new(credentials.unwrap().tcp_server().unwrap()));
+        let acceptor = TlsAcceptor::from(Arc::new(credentials.unwrap().tcp_server()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let number = listener.local_addr().unwrap().port();
         for (port, reply) in [(Port::Http, "HTTP/1.1 200 OK\r\n\r\n"), (Port::Redis, "+OK\r\n")] {

@@ -120,9 +120,7 @@ fn is_address(host: &str) -> bool {
 }
 
 pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-    let config = ClientConfig::builder_with_provider(Arc::new(dynamo_transport::crypto_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(io::Error::other)?
+    let config = ClientConfig::builder()
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(VerifyLater))
         .with_no_client_auth();
@@ -132,7 +130,7 @@ pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStre
 }
 
 fn algorithms() -> WebPkiSupportedAlgorithms {
-    dynamo_transport::crypto_provider().signature_verification_algorithms
+    rustls::crypto::aws_lc_rs::default_provider().signature_verification_algorithms
 }
 
 /// Checks only that the server holds the key of its certificate.

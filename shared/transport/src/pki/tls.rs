@@ -10,7 +10,8 @@ use std::sync::Arc;
 use dynamo_types::wire::Plane;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::Resumption;
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
+use rustls::crypto::aws_lc_rs::{self, cipher_suite, kx_group};
 use rustls::server::NoServerSessionStorage;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
@@ -40,24 +41,17 @@ impl Unusable {
     }
 }
 
-/// Every algorithm of ring, the cryptography library that all programs use.
-#[doc(hidden)]
-#[expect(deprecated, reason = "only because ring has no post-quantum algorithms, as the manual states")]
-pub fn crypto_provider() -> CryptoProvider {
-    ring::default_provider()
-}
-
-/// The fixed set of algorithms, with a single key exchange. AES-128 is preferred, since QUIC requires it
-/// anyway.
+/// The fixed set of algorithms for QUIC. AES-128 is preferred, since QUIC requires it anyway. A client sends
+/// a key share for both exchanges, so a peer without the post-quantum one needs no further round trip.
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider {
         cipher_suites: vec![
-            ring::cipher_suite::TLS13_AES_128_GCM_SHA256,
-            ring::cipher_suite::TLS13_AES_256_GCM_SHA384,
-            ring::cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
+            cipher_suite::TLS13_AES_128_GCM_SHA256,
+            cipher_suite::TLS13_AES_256_GCM_SHA384,
+            cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
         ],
-        kx_groups: vec![ring::kx_group::X25519],
-        ..crypto_provider()
+        kx_groups: vec![kx_group::X25519MLKEM768, kx_group::X25519],
+        ..aws_lc_rs::default_provider()
     })
 }
 
@@ -91,29 +85,25 @@ pub(crate) fn server(
 impl Credentials {
     /// The TLS configuration for a node's TCP application ports. Client certificates are optional, so the
     /// server must require a token from clients without one.
-    pub fn tcp_server(&self) -> Result<rustls::ServerConfig, rustls::Error> {
+    pub fn tcp_server(&self) -> rustls::ServerConfig {
         self.tcp_config(&self.key)
     }
 
     /// Like [`Self::tcp_server`], but presents `certificate` instead of the node's own. Client certificates
     /// are still verified against the cluster's CA.
-    pub fn tcp_server_with(
-        &self,
-        certificate: &ServerCertificate,
-    ) -> Result<rustls::ServerConfig, rustls::Error> {
+    pub fn tcp_server_with(&self, certificate: &ServerCertificate) -> rustls::ServerConfig {
         self.tcp_config(&certificate.key)
     }
 
-    fn tcp_config(&self, key: &Arc<CertifiedKey>) -> Result<rustls::ServerConfig, rustls::Error> {
-        let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
-            .with_protocol_versions(&[&TLS13, &TLS12])?
+    fn tcp_config(&self, key: &Arc<CertifiedKey>) -> rustls::ServerConfig {
+        let mut tls = rustls::ServerConfig::builder_with_protocol_versions(&[&TLS13, &TLS12])
             .with_client_cert_verifier(Arc::new(crate::pki::trust::OptionalClientAuth {
                 all: self.trust.client_verifier(),
             }))
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(key))));
         tls.send_tls13_tickets = 0;
         tls.session_storage = Arc::new(NoServerSessionStorage {});
-        Ok(tls)
+        tls
     }
 }
 

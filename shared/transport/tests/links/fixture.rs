@@ -131,7 +131,7 @@ fn chain_and_key(issued: &Issued) -> (Vec<CertificateDer<'static>>, PrivateKeyDe
 }
 
 fn provider() -> Arc<rustls::crypto::CryptoProvider> {
-    Arc::new(dynamo_transport::crypto_provider())
+    Arc::new(rustls::crypto::aws_lc_rs::default_provider())
 }
 
 /// Opens a raw QUIC connection with an optional certificate and any ALPN identifier.

@@ -48,8 +48,6 @@ impl S3 {
         let variables: Vec<_> = std::env::vars_os()
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .collect();
-        // Fails only if a provider is already installed.
-        _ = dynamo_transport::crypto_provider().install_default();
         let store = credentials::builder(&variables)?.with_bucket_name(bucket).build();
         let store = store.map_err(|error| {
             if error.to_string().contains("builder error")

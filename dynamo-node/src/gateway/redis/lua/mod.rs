@@ -13,10 +13,10 @@ use std::cell::Cell;
 use std::fmt::Write;
 use std::rc::Rc;
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use bytes::Bytes;
 use dynamo_types::error::ErrorCode;
 use mlua::{Lua, LuaString, Table, Value};
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use self::budget::Budget;
 use self::interpreter::Interpreter;
