@@ -5,10 +5,10 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use dynamo_cli::{Candidate, CompletionContext, environment, script};
-use dynamo_client::findings::{Criteria, Viewpoint};
-use dynamo_client::peer_cache::PeerCache;
 use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
+use dynamo_ops::findings::{Criteria, Viewpoint};
+use dynamo_ops::peer_cache::PeerCache;
 use dynamo_top::app::{App, Settings};
 use dynamo_top::batch::{Batch, Options};
 use dynamo_top::cli::Cli;

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
-use dynamo_client::peer_cache::PeerCache;
-use dynamo_client::{Administrator, Client, Observer, Profile, Profiles, Settings};
+use dynamo_client::{Client, Profile, Profiles, Settings};
+use dynamo_ops::peer_cache::PeerCache;
+use dynamo_ops::{Administrator, Observer};
 use dynamo_transport::Role;
 use dynamo_types::id::{ClusterId, Name};
 use dynamo_types::wire::Plane;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use dynamo_client::findings::authorities::{EARLIER, newest};
+use dynamo_ops::findings::authorities::{EARLIER, newest};
 use dynamo_transport::authority::AuthorityInfo;
 use dynamo_transport::{Clock, Identity};
 use dynamo_types::wire::node::ValidityPeriod;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::{ConflictStream, KnownConflict, Observer, poll};
+use dynamo_ops::{ConflictStream, KnownConflict, Observer, poll};
 use dynamo_types::wire::conflict::ConflictsAsked;
 
 use crate::app::Origin;

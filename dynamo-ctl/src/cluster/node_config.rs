@@ -1,6 +1,6 @@
 //! Asks a node for its effective configuration.
 
-use dynamo_client::poll::probe_timeout;
+use dynamo_ops::poll::probe_timeout;
 use dynamo_types::wire::control::FromReport;
 
 use crate::prelude::*;

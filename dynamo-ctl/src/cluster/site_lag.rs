@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::{Client, ClientError, Observer, poll};
+use dynamo_client::{Client, ClientError};
+use dynamo_ops::{Observer, poll};
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::hint::HintsView;
 use dynamo_types::wire::status::Liveness;

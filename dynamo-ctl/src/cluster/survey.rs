@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dynamo_client::Answers;
-use dynamo_client::findings::deployment::Deployment;
-use dynamo_client::findings::{
+use dynamo_client::shell::quoted;
+use dynamo_ops::Answers;
+use dynamo_ops::findings::deployment::Deployment;
+use dynamo_ops::findings::{
     Check, ClusterSnapshot, Criteria, Diagnosis, Observed, Severity, Step, Viewpoint, absence,
 };
-use dynamo_client::observe::Collector;
-use dynamo_client::shell::quoted;
-use dynamo_client::zones::Topology;
+use dynamo_ops::observe::Collector;
+use dynamo_ops::zones::Topology;
 use dynamo_types::id::NodeId;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::Plane;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_client::findings::{Check, Diagnosis, Severity};
+use dynamo_ops::findings::{Check, Diagnosis, Severity};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::clients::merge_slow_logs;
+use dynamo_ops::clients::merge_slow_logs;
 use dynamo_types::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
 
 use crate::args::clients::{Who, is_selected};

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_cli::{Candidate, CompletionContext};
-use dynamo_client::{Client, GetOptions, Observer, Profile};
+use dynamo_client::{Client, GetOptions, Profile};
+use dynamo_ops::Observer;
 use dynamo_types::id::{BucketId, Name};
 use dynamo_types::key::Key;
 use dynamo_types::map::ClusterMap;

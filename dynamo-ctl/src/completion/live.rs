@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dynamo_client::{ClientError, Observer, Profile, Settings};
+use dynamo_client::{ClientError, Profile, Settings};
+use dynamo_ops::Observer;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, Status};

@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use dynamo_cli::{Candidate, CompletionContext, script};
 use dynamo_client::Profiles;
-use dynamo_client::findings::thresholds::Knob;
-use dynamo_client::findings::{Check, Criteria};
+use dynamo_ops::findings::thresholds::Knob;
+use dynamo_ops::findings::{Check, Criteria};
 use dynamo_types::id::Name;
 use serde::Serialize;
 

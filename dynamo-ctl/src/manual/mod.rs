@@ -11,7 +11,7 @@ mod refusals;
 
 use clap::Command;
 use dynamo_cli::{Manual, Page, Section, Shell};
-use dynamo_client::findings::{Check, Criteria};
+use dynamo_ops::findings::{Check, Criteria};
 
 use crate::exit::{self, Exit};
 use crate::subcommand::{Entry, Tasks};

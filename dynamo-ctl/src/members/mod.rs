@@ -14,7 +14,8 @@ use std::fmt::Display;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Answers, ClientError, Observer, poll};
+use dynamo_client::ClientError;
+use dynamo_ops::{Answers, Observer, poll};
 use dynamo_types::id::NodeId;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, RingView, Status};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use dynamo_client::findings::background::Activity;
-use dynamo_client::health::sites::Sites;
+use dynamo_ops::findings::background::Activity;
+use dynamo_ops::health::sites::Sites;
 use dynamo_types::id::BucketId;
 use dynamo_types::wire::Feature;
 use dynamo_types::wire::background::JobKind;

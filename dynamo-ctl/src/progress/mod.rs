@@ -10,7 +10,7 @@ use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum;
-use dynamo_client::findings::background::Activity;
+use dynamo_ops::findings::background::Activity;
 use indicatif::MultiProgress;
 use serde::Serialize;
 

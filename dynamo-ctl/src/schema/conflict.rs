@@ -1,6 +1,6 @@
 //! A key with siblings, as reported by the nodes' conflict indexes.
 
-use dynamo_client::KnownConflict;
+use dynamo_ops::KnownConflict;
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::conflict::Cause;

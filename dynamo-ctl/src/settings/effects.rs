@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::health::sites::Sites;
-use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums, Service};
+use dynamo_ops::health::sites::Sites;
+use dynamo_ops::health::{Demand, PartitionHealth, Presence, Quorums, Service};
 use dynamo_types::wire::cluster::{RingView, Status};
 use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 use dynamo_types::wire::status::Liveness;

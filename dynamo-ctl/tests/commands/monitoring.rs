@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, await_until, own_network};
 use serde_json::Value;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
-use dynamo_client::{Client, GetOptions, Key, Name, Observer, Profiles};
+use dynamo_client::{Client, GetOptions, Key, Name, Profiles};
+use dynamo_ops::Observer;
 use dynamo_testkit::{Cluster, Lab, await_until, wait::TIMEOUT};
 use dynamo_types::map::ClusterMap;
 use dynamo_types::token::Token;

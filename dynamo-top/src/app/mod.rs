@@ -6,8 +6,8 @@ pub mod ui;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::findings::{Criteria, Viewpoint};
-use dynamo_client::observe::Focus;
+use dynamo_ops::findings::{Criteria, Viewpoint};
+use dynamo_ops::observe::Focus;
 use jiff::tz::TimeZone;
 
 use crate::app::ui::Ui;

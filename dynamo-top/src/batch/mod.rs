@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use dynamo_client::shell::printable;
-use dynamo_client::verdict::Standing;
+use dynamo_ops::verdict::Standing;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::Value;

@@ -29,7 +29,7 @@ use std::net::SocketAddr;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use dynamo_client::findings::Viewpoint;
+use dynamo_ops::findings::Viewpoint;
 use dynamo_types::wire::protocol::{Protocol, decode_from};
 use dynamo_types::wire::{self, NotAMessage, Plane};
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use dynamo_client::verdict::Verdict;
+use dynamo_ops::verdict::Verdict;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::telemetry::{Histogram, OperationSample};
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! Response latency for each pair of coordinator and replica.
 
-use dynamo_client::zones::Topology;
+use dynamo_ops::zones::Topology;
 use dynamo_types::id::NodeId;
 use serde::Serialize;
 

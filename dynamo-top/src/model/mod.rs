@@ -24,7 +24,7 @@ pub mod slow_log;
 pub mod verdict;
 pub mod zones;
 
-use dynamo_client::zones::Topology;
+use dynamo_ops::zones::Topology;
 use serde::Serialize;
 
 use crate::app::App;

@@ -1,6 +1,6 @@
 //! Ring changes: the staged plan, operations and partition transfers.
 
-use dynamo_client::findings::background::Activity;
+use dynamo_ops::findings::background::Activity;
 use dynamo_types::wire::background::JobKind;
 use dynamo_types::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 use dynamo_types::wire::replication::ReplicasChange;

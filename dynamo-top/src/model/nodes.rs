@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use dynamo_client::observe::Source;
-use dynamo_client::verdict::CALM_MS;
+use dynamo_ops::observe::Source;
+use dynamo_ops::verdict::CALM_MS;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::cluster::{NodeView, Status};
 use dynamo_types::wire::service::PRESENT_SECONDS;

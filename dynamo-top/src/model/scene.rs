@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::findings::background::Activity;
-use dynamo_client::findings::{Check, Diagnosis};
-use dynamo_client::health::is_cut_off;
-use dynamo_client::health::sites::Sites;
+use dynamo_ops::findings::background::Activity;
+use dynamo_ops::findings::{Check, Diagnosis};
+use dynamo_ops::health::is_cut_off;
+use dynamo_ops::health::sites::Sites;
 use dynamo_types::id::{NodeId, OperationId};
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::{ClusterView, RingView, Status};

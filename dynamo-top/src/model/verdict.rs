@@ -1,6 +1,6 @@
 //! Whether the requests of the last minute succeeded in time.
 
-use dynamo_client::verdict::{Reason, Verdicts};
+use dynamo_ops::verdict::{Reason, Verdicts};
 use dynamo_types::wire::service::{Outcomes, ServiceReport, TARGET_US, WINDOW_SECONDS};
 
 use crate::model::scene::Scene;

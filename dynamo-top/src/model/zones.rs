@@ -1,6 +1,6 @@
 //! The zones, and the links between them.
 
-use dynamo_client::zones::{Observation, Topology};
+use dynamo_ops::zones::{Observation, Topology};
 use dynamo_types::wire::cluster::{NodeView, Status};
 
 use crate::model::scene::Scene;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use dynamo_client::observe::Collector;
+use dynamo_ops::observe::Collector;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::cluster::{ClusterView, RingView};
 use dynamo_types::wire::control::Report;

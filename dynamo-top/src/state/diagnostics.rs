@@ -3,8 +3,8 @@
 use std::cell::OnceCell;
 use std::collections::VecDeque;
 
-use dynamo_client::findings::{Criteria, Diagnosis, Viewpoint};
-use dynamo_client::observe::Collector;
+use dynamo_ops::findings::{Criteria, Diagnosis, Viewpoint};
+use dynamo_ops::observe::Collector;
 
 use crate::state::reports::ROUND_MS;
 

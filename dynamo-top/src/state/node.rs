@@ -144,7 +144,7 @@ fn signed(number: u64) -> i64 {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::observe::Collector;
+    use dynamo_ops::observe::Collector;
     use dynamo_types::wire::control::Report;
     use dynamo_types::wire::telemetry::Packed;
 

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_client::clients::{merge_clients, merge_errors};
-use dynamo_client::findings::background::Activity;
-use dynamo_client::observe::{Collector, Source};
+use dynamo_ops::clients::{merge_clients, merge_errors};
+use dynamo_ops::findings::background::Activity;
+use dynamo_ops::observe::{Collector, Source};
 use dynamo_types::wire::background::Limit;
 use dynamo_types::wire::clients::{ClientErrors, ClientStats, PortStats};
 use dynamo_types::wire::conditional::ConditionalStats;

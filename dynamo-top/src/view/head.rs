@@ -1,6 +1,6 @@
 //! Draws the header line and the findings banner.
 
-use dynamo_client::verdict::Standing;
+use dynamo_ops::verdict::Standing;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 

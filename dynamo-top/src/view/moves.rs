@@ -1,6 +1,6 @@
 //! Draws staged changes, operation progress and partition transfers.
 
-use dynamo_client::findings::background::Activity;
+use dynamo_ops::findings::background::Activity;
 use ratatui::layout::Rect;
 
 use super::canvas::Canvas;

@@ -1,6 +1,6 @@
 //! Shows the zones and the links between them, as a pane and as a section below the nodes.
 
-use dynamo_client::zones::{LinkState, Topology, Zone, ZoneLink};
+use dynamo_ops::zones::{LinkState, Topology, Zone, ZoneLink};
 use dynamo_types::wire::rpc::FAR_RTT_US;
 use ratatui::layout::Rect;
 

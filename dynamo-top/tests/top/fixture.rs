@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::findings::{Criteria, Viewpoint};
+use dynamo_ops::findings::{Criteria, Viewpoint};
 use dynamo_top::app::{App, Event, Settings};
 use dynamo_top::input::poller::Response;
 use dynamo_top::model::Model;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::ClientError;
-use dynamo_client::findings::checkup::Unanswered;
+use dynamo_ops::findings::checkup::Unanswered;
 use dynamo_types::compat::encode_query;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::control::FromReport;

@@ -1,8 +1,8 @@
 //! Reads the latest changes from the nodes' audit logs.
 
-use dynamo_client::Observer;
-use dynamo_client::findings::Diagnosis;
-use dynamo_client::findings::checkup::{self, AuditedChange};
+use dynamo_ops::Observer;
+use dynamo_ops::findings::Diagnosis;
+use dynamo_ops::findings::checkup::{self, AuditedChange};
 use dynamo_types::wire::audit::{AuditEntry, AuditKind, AuditLine};
 use futures_util::future::join_all;
 use serde_json::Value;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_client::findings::Observed;
-use dynamo_client::findings::checkup::{GatewayProbe, ProbeStep};
+use dynamo_ops::findings::Observed;
+use dynamo_ops::findings::checkup::{GatewayProbe, ProbeStep};
 use dynamo_types::wire::clients::{Port, PortStats};
 use dynamo_types::wire::node::{ConfigurationReport, NodeReport};
 use futures_util::future::join_all;

@@ -15,9 +15,9 @@ mod probe;
 pub(crate) mod profile;
 mod tls;
 
-use dynamo_client::findings::Diagnosis;
-use dynamo_client::findings::background::Activity;
-use dynamo_client::findings::checkup::{Checkup, excuse_restart};
+use dynamo_ops::findings::Diagnosis;
+use dynamo_ops::findings::background::Activity;
+use dynamo_ops::findings::checkup::{Checkup, excuse_restart};
 use dynamo_types::wire::audit::AuditLine;
 
 use self::ask::ask;

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use dynamo_client::findings::checkup::ProbeStep;
+use dynamo_ops::findings::checkup::ProbeStep;
 use dynamo_types::wire::clients::Port;
 use futures_util::future::select_ok;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

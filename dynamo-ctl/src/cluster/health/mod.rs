@@ -4,8 +4,8 @@ pub(crate) mod stop;
 
 use std::collections::BTreeSet;
 
-use dynamo_client::health::sites::Sites;
-use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums};
+use dynamo_ops::health::sites::Sites;
+use dynamo_ops::health::{Demand, PartitionHealth, Presence, Quorums};
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::{NodeView, RingView, Status};
 

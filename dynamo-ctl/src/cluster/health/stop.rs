@@ -1,6 +1,6 @@
 //! Whether nodes can be stopped together without losing a quorum.
 
-use dynamo_client::health::{Demand, PartitionHealth, Presence, Service};
+use dynamo_ops::health::{Demand, PartitionHealth, Presence, Service};
 use dynamo_types::wire::cluster::RingView;
 
 use crate::cluster::health::{facts, partition_health, voters};

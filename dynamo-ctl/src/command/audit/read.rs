@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_client::{ClientError, Observer};
+use dynamo_client::ClientError;
+use dynamo_ops::Observer;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::audit::{AuditEntry, AuditLine, Chain};
 use futures_util::future::join_all;

@@ -1,6 +1,6 @@
 //! Reports a completed backup to the nodes, for their audit logs and for monitoring.
 
-use dynamo_client::poll::probe_timeout;
+use dynamo_ops::poll::probe_timeout;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::node::BackupRecord;
 use futures_util::future::join_all;

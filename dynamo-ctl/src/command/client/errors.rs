@@ -1,6 +1,6 @@
 //! `client errors`: which client gets which error.
 
-use dynamo_client::clients::merge_errors;
+use dynamo_ops::clients::merge_errors;
 
 use crate::args::clients::{Who, is_selected};
 use crate::cluster::reports::{Head, Reports};

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use clap::ValueEnum;
-use dynamo_client::clients::merge_errors;
+use dynamo_ops::clients::merge_errors;
 use dynamo_types::wire::clients::{ClientId, ClientStats};
 
 use crate::args::clients::Who;

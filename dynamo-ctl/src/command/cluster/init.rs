@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::Observer;
 use dynamo_client::address::resolve;
+use dynamo_ops::Observer;
 use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
 use dynamo_types::level::Durability;
 use dynamo_types::quorum::Quorum;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::KnownConflict;
+use dynamo_ops::KnownConflict;
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::key::Key;
 use dynamo_types::token::Token;

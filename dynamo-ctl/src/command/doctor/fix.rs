@@ -1,6 +1,6 @@
 //! `doctor --fix`: runs the steps of a finding after confirmation.
 
-use dynamo_client::findings::{Check, Diagnosis, Risk, Step};
+use dynamo_ops::findings::{Check, Diagnosis, Risk, Step};
 use tokio::process::Command;
 
 use crate::app::consent::{announce, confirm_or_prompt};

@@ -4,7 +4,7 @@ mod fix;
 mod report;
 mod thresholds;
 
-use dynamo_client::findings::{Adjustment, Check, Criteria, Diagnosis, Severity};
+use dynamo_ops::findings::{Adjustment, Check, Criteria, Diagnosis, Severity};
 
 use self::thresholds::Overrides;
 use crate::cluster::checkup;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::findings::{Check, Diagnosis, Severity, Step};
+use dynamo_ops::findings::{Check, Diagnosis, Severity, Step};
 
 use crate::output::{Format, Shape};
 use crate::prelude::*;
@@ -235,7 +235,7 @@ impl Item for FindingRow {
 #[cfg(test)]
 mod tests {
 
-    use dynamo_client::findings::Check;
+    use dynamo_ops::findings::Check;
 
     use super::*;
     use crate::cli;

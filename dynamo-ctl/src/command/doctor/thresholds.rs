@@ -1,6 +1,6 @@
 //! `doctor --thresholds`: every threshold, and where it was set.
 
-use dynamo_client::findings::{Adjustment, Adjustments, Criteria};
+use dynamo_ops::findings::{Adjustment, Adjustments, Criteria};
 use serde::Serialize;
 
 use crate::app::Origin;
@@ -33,7 +33,7 @@ impl Overrides {
 
     pub(super) fn document(&self) -> Document<(), ThresholdRow> {
         let thresholds = self.thresholds();
-        let form = |knob: &'static dynamo_client::findings::thresholds::Knob| {
+        let form = |knob: &'static dynamo_ops::findings::thresholds::Knob| {
             let value = thresholds.get(knob.name).unwrap_or(knob.default);
             ThresholdRow {
                 threshold: knob.name,

@@ -1,6 +1,6 @@
 //! Explains the finding codes of `doctor`. The text comes from the client library.
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 use super::entry::Entry;
 

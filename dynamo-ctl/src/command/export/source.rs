@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dynamo_client::keys::RecordCursor;
-use dynamo_client::{Client, ClientError, GetOptions, Observer};
+use dynamo_client::{Client, ClientError, GetOptions};
+use dynamo_ops::Observer;
 use dynamo_types::id::BucketId;
 use dynamo_types::key::Key;
 use dynamo_types::map::ClusterMap;

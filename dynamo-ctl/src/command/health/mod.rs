@@ -5,9 +5,9 @@ mod risk;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_client::findings::Check;
-use dynamo_client::health::sites::Sites;
-use dynamo_client::health::{Demand, PartitionHealth, Quorums};
+use dynamo_ops::findings::Check;
+use dynamo_ops::health::sites::Sites;
+use dynamo_ops::health::{Demand, PartitionHealth, Quorums};
 use dynamo_types::wire::cluster::RingView;
 
 use crate::cluster::buckets::unknown_bucket;

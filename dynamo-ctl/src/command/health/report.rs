@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::health::{PartitionHealth, Presence, Service};
+use dynamo_ops::health::{PartitionHealth, Presence, Service};
 
 use super::Scenario;
 use crate::cluster::health::voters;
@@ -359,8 +359,8 @@ impl Item for Group {
 mod tests {
     use std::collections::BTreeSet;
 
-    use dynamo_client::health::sites::Sites;
-    use dynamo_client::health::{Demand, Quorums};
+    use dynamo_ops::health::sites::Sites;
+    use dynamo_ops::health::{Demand, Quorums};
     use dynamo_types::quorum::Quorum;
     use dynamo_types::wire::cluster::Status;
 

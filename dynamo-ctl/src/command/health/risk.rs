@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::health::Presence;
+use dynamo_ops::health::Presence;
 use dynamo_types::risk::{self, Holder, Standing};
 use dynamo_types::wire::cluster::{NodeView, Status};
 

@@ -1,6 +1,6 @@
 //! `hint list`: shows the hinted handoff backlog.
 
-use dynamo_client::findings::background::Activity;
+use dynamo_ops::findings::background::Activity;
 use dynamo_types::wire::background::JobKind;
 use dynamo_types::wire::hint::HintsKept;
 

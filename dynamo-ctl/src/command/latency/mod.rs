@@ -6,9 +6,9 @@ mod report;
 use std::collections::BTreeMap;
 
 use clap::ValueEnum;
-use dynamo_client::poll;
-use dynamo_client::verdict::{Reason, Verdicts};
-use dynamo_client::zones::{Observation, Topology};
+use dynamo_ops::poll;
+use dynamo_ops::verdict::{Reason, Verdicts};
+use dynamo_ops::zones::{Observation, Topology};
 use dynamo_types::quorum::Quorum;
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::service::ServiceReport;

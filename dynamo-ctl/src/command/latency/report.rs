@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::verdict::{Standing, Verdicts};
+use dynamo_ops::verdict::{Standing, Verdicts};
 use dynamo_types::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
 use super::heat::{HeatMap, heat};
@@ -273,7 +273,7 @@ impl Item for LatencyRow {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use dynamo_client::zones::{Observation, Topology};
+    use dynamo_ops::zones::{Observation, Topology};
     use dynamo_types::quorum::Quorum;
     use dynamo_types::wire::node::PeerLink;
     use dynamo_types::wire::telemetry::Resolution;

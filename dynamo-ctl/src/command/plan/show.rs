@@ -1,6 +1,6 @@
 //! `plan show`: what committing would do.
 
-use dynamo_client::findings::background::describe;
+use dynamo_ops::findings::background::describe;
 use dynamo_types::id::OperationId;
 use dynamo_types::wire::background::{BackgroundSettings, JobKind, Limit};
 

@@ -1,6 +1,6 @@
 //! What `repair verify` cannot find by reading records: discarded blocks, missing files and data loss.
 
-use dynamo_client::Observer;
+use dynamo_ops::Observer;
 use dynamo_types::wire::node::{NodeReport, StoreIntegrity};
 
 use crate::app::consent::announce;

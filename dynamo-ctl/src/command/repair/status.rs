@@ -1,6 +1,6 @@
 //! `repair status`: shows repair progress and what blocks tombstone collection.
 
-use dynamo_client::poll;
+use dynamo_ops::poll;
 
 use crate::cluster::partial::partial_failure;
 use crate::output::fitted;

@@ -1,6 +1,7 @@
 //! `status --from`: shows each node's own view of its peers, and its metadata version.
 
-use dynamo_client::{ClientError, poll};
+use dynamo_client::ClientError;
+use dynamo_ops::poll;
 use dynamo_types::wire::cluster::{ClusterView, NodeView};
 use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::status::Liveness;

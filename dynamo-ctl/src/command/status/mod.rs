@@ -5,10 +5,10 @@ mod waiting;
 mod zones;
 
 use dynamo_client::ClientError;
-use dynamo_client::findings::background::Activity;
-use dynamo_client::findings::{Check, Diagnosis};
-use dynamo_client::health::PartitionHealth;
-use dynamo_client::zones::{Zone, ZoneLink};
+use dynamo_ops::findings::background::Activity;
+use dynamo_ops::findings::{Check, Diagnosis};
+use dynamo_ops::health::PartitionHealth;
+use dynamo_ops::zones::{Zone, ZoneLink};
 use dynamo_types::wire::cluster::{ClusterView, NodeView, Status as MemberStatus};
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::operation::OperationState;

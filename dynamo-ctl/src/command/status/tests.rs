@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_client::Answers;
 use dynamo_client::Attempts;
-use dynamo_client::findings::{Criteria, Viewpoint};
-use dynamo_client::observe::Collector;
+use dynamo_ops::Answers;
+use dynamo_ops::findings::{Criteria, Viewpoint};
+use dynamo_ops::observe::Collector;
 use dynamo_types::id::{Boot, ClusterId, NodeId};
 use dynamo_types::level::Durability;
 use dynamo_types::map::Member;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::Answers;
+use dynamo_ops::Answers;
 use dynamo_types::wire::status::Whoami;
 use serde::Serialize;
 

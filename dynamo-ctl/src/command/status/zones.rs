@@ -1,6 +1,6 @@
 //! The lines of `status` about zones and the links between them.
 
-use dynamo_client::zones::{Topology, Zone, ZoneLink};
+use dynamo_ops::zones::{Topology, Zone, ZoneLink};
 
 use crate::prelude::*;
 use crate::text::aligned;
@@ -79,7 +79,7 @@ fn row(link: &ZoneLink) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::zones::Observation;
+    use dynamo_ops::zones::Observation;
     use dynamo_types::wire::status::Liveness;
     use dynamo_types::wire::telemetry::{OtherSample, StateSample};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::findings::background::Activity;
+use dynamo_ops::findings::background::Activity;
 use dynamo_types::wire::cluster::TransferLimits;
 use dynamo_types::wire::operation::{Transfer, TransferStage};
 

@@ -1,6 +1,7 @@
 //! Which release each member runs.
 
-use dynamo_client::{ClientError, poll};
+use dynamo_client::ClientError;
+use dynamo_ops::poll;
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::cluster::{NodeView, Program};
 

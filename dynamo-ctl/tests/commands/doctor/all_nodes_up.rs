@@ -1,6 +1,6 @@
 //! Findings with all members up: siblings, hot keys, overdue repair, scheduling stalls and clocks.
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
 use super::Fixes;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::disk::copy_dir;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 use super::Fixes;
 use super::advice::prints;

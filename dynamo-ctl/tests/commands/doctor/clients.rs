@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::wait::TIMEOUT;
 
 use super::Fixes;

@@ -1,6 +1,6 @@
 //! Sets and maps grow towards the limits of their bucket.
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 use super::Fixes;
 use super::advice::succeeds;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::corruption::files;
 
 use super::commands::{HOST, change, changes_in_source, quoted, step_change};

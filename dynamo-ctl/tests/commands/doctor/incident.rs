@@ -1,6 +1,6 @@
 //! Checks that `doctor` and `dynamo-top --batch` both name an incident first.
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 use super::advice::succeeds;
 use super::fixture::{Finding, Fixture, append};

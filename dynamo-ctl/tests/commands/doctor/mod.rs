@@ -47,7 +47,7 @@ mod zones;
 
 use std::collections::BTreeSet;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 /// Findings, each with the subcommands from its advice that remove the fault.
 type Fixes = &'static [(Check, &'static [&'static str])];

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::relay::Relay;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 

@@ -1,6 +1,6 @@
 //! A cluster grows from one replica to three, and a later change of the replication factor is cancelled.
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 use super::Fixes;
 use super::advice::succeeds;

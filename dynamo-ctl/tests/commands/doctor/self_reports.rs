@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 
 use super::fixture::Fixture;
 

@@ -1,7 +1,7 @@
 //! The life of a second site, with two replicas per zone.
 
-use dynamo_client::findings::Check;
 use dynamo_ctl::manual::SITES;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::output::once_unblocked;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::disk::{copy_dir, corrupt_records, flip, overwrite_from, tables};
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 

@@ -1,6 +1,6 @@
 //! Three distant zones of two nodes each.
 
-use dynamo_client::findings::Check;
+use dynamo_ops::findings::Check;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
 use super::Fixes;

@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use dynamo_client::{Administrator, BatchWrite, Client, ConditionalOptions, GetOptions, Profile, PutOptions};
+use dynamo_client::{BatchWrite, Client, ConditionalOptions, GetOptions, Profile, PutOptions};
+use dynamo_ops::Administrator;
 use dynamo_types::context::Context;
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};

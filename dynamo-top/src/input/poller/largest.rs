@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use dynamo_client::Observer;
+use dynamo_ops::Observer;
 use dynamo_types::id::BucketId;
 use dynamo_types::wire::usage::KeySize;
 use serde::{Deserialize, Serialize};

@@ -8,9 +8,10 @@ pub mod wall_clock;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::observe::{self, Answer, Collector, Focus};
-use dynamo_client::peer_cache::PeerCache;
-use dynamo_client::{ClientError, Key, Name, Observer, Profile, Settings};
+use dynamo_client::{ClientError, Key, Name, Profile, Settings};
+use dynamo_ops::Observer;
+use dynamo_ops::observe::{self, Answer, Collector, Focus};
+use dynamo_ops::peer_cache::PeerCache;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::control::Report;
 use tokio::task::JoinSet;

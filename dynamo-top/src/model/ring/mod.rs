@@ -5,8 +5,8 @@ mod noise;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use dynamo_client::findings::Criteria;
-use dynamo_client::health::Quorums;
+use dynamo_ops::findings::Criteria;
+use dynamo_ops::health::Quorums;
 use dynamo_types::id::NodeId;
 use dynamo_types::map::{Bucket, ClusterMap};
 use dynamo_types::token::PartitionId;

@@ -1,6 +1,6 @@
 //! Draws the overview's chart of the p50 and p99 of reads or writes, under their verdict.
 
-use dynamo_client::verdict::Standing;
+use dynamo_ops::verdict::Standing;
 use dynamo_types::wire::service::TARGET_US;
 use ratatui::layout::Rect;
 use ratatui::text::Span;

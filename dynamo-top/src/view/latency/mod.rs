@@ -4,8 +4,8 @@ pub mod chart;
 
 use std::collections::BTreeSet;
 
-use dynamo_client::findings::Check;
-use dynamo_client::verdict::Standing;
+use dynamo_ops::findings::Check;
+use dynamo_ops::verdict::Standing;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget;

@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 
-use dynamo_client::{AttemptError, ClientError, Observer, Settings};
+use dynamo_client::{AttemptError, ClientError, Settings};
+use dynamo_ops::Observer;
 use dynamo_transport::{Authority, By, Clock, Credentials, Distrust, Identity, LinkError, Subject, Window};
 use dynamo_types::id::ClusterId;
 use dynamo_types::wire::cluster::Revoked;
