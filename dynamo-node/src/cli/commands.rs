@@ -19,20 +19,17 @@ use crate::daemon::signals::Signals;
 use crate::daemon::{Daemon, logging, systemd};
 use crate::daemon::{peer_list, start_failure};
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::commands";
-
 /// Runs a node until a signal stops it.
 pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     let config = read_or_report(&args.source)?;
     logging::start(args.log_level.as_deref(), &config.log)?;
     for warning in config.environment.warning().into_iter().chain(config.memory_warning()) {
-        tracing::warn!(target: LOG_TARGET, "{warning}");
+        tracing::warn!("{warning}");
     }
     // The allocator leaves much of each huge page unused.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
-        tracing::warn!(target: LOG_TARGET, %error, "cannot disable transparent huge pages, so memory use may be higher; allow the prctl system call");
+        tracing::warn!(%error, "cannot disable transparent huge pages, so memory use may be higher; allow the prctl system call");
     }
     // The current-thread scheduler runs tasks in wake order, so inputs that arrive together are batched.
     let threads = match config.threads() {

@@ -20,9 +20,6 @@ use tokio::sync::Notify;
 use crate::clocks::Clocks;
 use crate::diagnostics::warnings::HAS_FINDING;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::pauses";
-
 const HEARTBEAT_MS: u64 = 100;
 
 tokio::task_local! {
@@ -86,11 +83,10 @@ impl Pauses {
                 self.resumed.notify_waiters();
                 let effect = "closing client connections without running their waiting requests";
                 if now[0].saturating_sub(self.heartbeat[0].load(SeqCst)) >= LONG_PAUSE_MS {
-                    tracing::warn!(name: HAS_FINDING, target: LOG_TARGET, paused_ms, "this node was paused; {effect}");
+                    tracing::warn!(name: HAS_FINDING, paused_ms, "this node was paused; {effect}");
                 } else {
                     // Peers notice no clock step, so `doctor` has only this line.
                     tracing::warn!(
-                        target: LOG_TARGET,
                         paused_ms,
                         "this node's clock jumped forward, or its host was suspended; {effect}"
                     );

@@ -18,9 +18,6 @@ use crate::config::{Log, LogFormat};
 use crate::diagnostics::stderr::{self, StandardError};
 use crate::diagnostics::warnings;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::logging";
-
 /// The environment variable for the log level. It overrides the configuration.
 pub(crate) const VARIABLE: &str = "DYNAMO_LOG";
 
@@ -67,7 +64,7 @@ pub(crate) fn set_level(level: &str) {
 fn panic_message(panic: &PanicHookInfo<'_>) -> String {
     let thread = std::thread::current();
     let name = thread.name().unwrap_or("<unnamed>");
-    let mut text = format!("{LOG_TARGET}: thread {name} {panic}");
+    let mut text = format!("thread {name} {panic}");
     let backtrace = Backtrace::capture();
     if backtrace.status() == BacktraceStatus::Captured {
         text = format!("{text}\n{backtrace}");

@@ -12,9 +12,6 @@ use crate::daemon::logging;
 use crate::diagnostics::warnings::HAS_FINDING;
 use crate::gateway::Gateway;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::reload";
-
 /// The configuration of a running node.
 #[derive(Debug)]
 pub(crate) struct LiveConfig {
@@ -82,10 +79,10 @@ impl LiveConfig {
             }
         }
         logging::set_level(&self.running.log.level);
-        tracing::info!(target: LOG_TARGET, "{}", text.join("; "));
+        tracing::info!("{}", text.join("; "));
         if !pending.is_empty() {
             let warning = format!("restart required to apply {}", pending.join(", "));
-            tracing::warn!(name: HAS_FINDING, target: LOG_TARGET, "{warning}");
+            tracing::warn!(name: HAS_FINDING, "{warning}");
             text.push(warning);
         }
         self.server.auditor.note(text.join("; "));

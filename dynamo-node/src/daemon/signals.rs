@@ -16,9 +16,6 @@ use crate::daemon::systemd;
 use crate::daemon::{Daemon, Fault};
 use crate::diagnostics::warnings::HAS_FINDING;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::signals";
-
 /// How long startup may continue after a stop signal, so that the node can then shut down gracefully.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -60,7 +57,7 @@ impl Signals {
         self.is_stop_requested = true;
         let started = timeout(START_TIMEOUT, start).await;
         if started.is_err() {
-            tracing::warn!(target: LOG_TARGET, "stopped before startup completed");
+            tracing::warn!("stopped before startup completed");
         }
         started.ok()
     }
@@ -89,14 +86,14 @@ impl Signals {
                 fault = daemon.failed() => return Err(fault.into()),
             }
         }
-        tracing::info!(target: LOG_TARGET, "stopping");
+        tracing::info!("stopping");
         systemd::notify(&[sd_notify::NotifyState::Stopping, sd_notify::NotifyState::Status("stopping")]);
         if let Ok(stopped) = timeout(STOP_TIMEOUT, daemon.stop()).await {
             stopped?;
         } else {
-            tracing::warn!(target: LOG_TARGET, "shutdown timed out waiting for the disk; the store was not closed cleanly");
+            tracing::warn!("shutdown timed out waiting for the disk; the store was not closed cleanly");
         }
-        tracing::info!(target: LOG_TARGET, "stopped");
+        tracing::info!("stopped");
         Ok(())
     }
 }
@@ -108,7 +105,7 @@ async fn reload(daemon: &mut Daemon) -> Result<(), Failure> {
     let mut errors = Vec::new();
     if let Some(error) = daemon.config.reload(&daemon.gateway).await {
         let error = format!("configuration reload failed, so no setting was changed: {error}");
-        tracing::error!(name: HAS_FINDING, target: LOG_TARGET, "{error}");
+        tracing::error!(name: HAS_FINDING, "{error}");
         daemon.server.auditor.note(error.clone());
         errors.push(error);
     }
@@ -121,13 +118,13 @@ async fn reload_certificates(daemon: &Daemon) -> Result<(), String> {
     const OPERATION: &str = "load its certificates";
     let Err(error) = daemon.reload().await else {
         daemon.server.failing.succeeded(OPERATION);
-        tracing::info!(target: LOG_TARGET, "certificates reloaded");
+        tracing::info!("certificates reloaded");
         return Ok(());
     };
     daemon.certificate_files.rejected();
     let message = format!("certificate reload failed; keeping the current certificates: {error}");
     if daemon.server.failing.record(OPERATION, &error, true) {
-        tracing::error!(name: HAS_FINDING, target: LOG_TARGET, "{message}");
+        tracing::error!(name: HAS_FINDING, "{message}");
         daemon.server.auditor.note(message.clone());
     }
     Err(message)

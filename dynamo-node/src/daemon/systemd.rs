@@ -13,9 +13,6 @@ use tokio::time::{Instant, sleep};
 
 use crate::observe::lifecycle::Lifecycle;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::systemd";
-
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A node that needs other nodes before it can serve counts as started after this long. They may be started after it.
@@ -24,7 +21,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) fn notify(states: &[NotifyState<'_>]) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, states) {
-        tracing::debug!(target: LOG_TARGET, %error, "cannot notify systemd");
+        tracing::debug!(%error, "cannot notify systemd");
     }
 }
 

@@ -12,9 +12,6 @@ use dynamo_types::wire::node::FailingOperation;
 use crate::clocks::wall;
 use crate::diagnostics::warnings::HAS_FINDING;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::failing";
-
 /// By operation, which completes "the node cannot ...".
 #[derive(Debug, Default)]
 pub(crate) struct Failing {
@@ -38,7 +35,7 @@ impl Failing {
     /// Logs the error, unless the last attempt had the same.
     pub(crate) fn failed(&self, operation: &str, error: &impl Display) {
         if self.record(operation, error, false) {
-            tracing::warn!(name: HAS_FINDING, target: LOG_TARGET, %error, "cannot {operation}");
+            tracing::warn!(name: HAS_FINDING, %error, "cannot {operation}");
         }
     }
 
@@ -64,7 +61,7 @@ impl Failing {
 
     pub(crate) fn succeeded(&self, operation: &str) {
         if let Some(failing) = self.lock().remove(operation) {
-            tracing::info!(target: LOG_TARGET, failed_attempts = failing.attempts, "able to {operation} again");
+            tracing::info!(failed_attempts = failing.attempts, "able to {operation} again");
         }
     }
 

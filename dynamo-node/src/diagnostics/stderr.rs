@@ -15,9 +15,6 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::stderr";
-
 /// The queue's capacity: a few thousand lines, enough to cover a restart of the log collector.
 const BYTES_MAX: usize = 1024 * 1024;
 
@@ -239,7 +236,7 @@ impl<W: Write> Sink<W> {
 
     fn report_dropped(&mut self) -> io::Result<()> {
         if self.lost > 0 {
-            let text = format!("{LOG_TARGET}: {} log lines dropped: {}", self.lost, self.reason);
+            let text = format!("{} log lines dropped: {}", self.lost, self.reason);
             self.write(stamped(Level::WARN, &text).as_bytes())?;
             self.lost = 0;
         }

@@ -19,9 +19,6 @@ use tokio::time::{sleep, timeout};
 use crate::config::Seed;
 use crate::context::inbox::NodeEvent;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::seeds";
-
 /// How long a member tries only the addresses in the cluster metadata before it probes its seeds.
 const MEMBER_DELAY: Duration = Duration::from_secs(3);
 
@@ -213,7 +210,7 @@ impl Prober {
     /// Reports a discovered node. Returns `false` if the runtime has exited.
     fn report_discovery(&mut self, node: NodeId, address: SocketAddr) -> bool {
         if self.found != Some(node) || !self.last_error.is_empty() {
-            tracing::info!(target: LOG_TARGET, seed = %self.seed, peer = %node, "discovered a node at a seed address");
+            tracing::info!(seed = %self.seed, peer = %node, "discovered a node at a seed address");
         }
         self.found = Some(node);
         self.last_error = String::new();
@@ -231,13 +228,13 @@ impl Prober {
         }
         match failure {
             ProbeError::OwnAddress => {
-                tracing::debug!(target: LOG_TARGET, seed = %self.seed, "skipping this node's own seed address");
+                tracing::debug!(seed = %self.seed, "skipping this node's own seed address");
             }
             ProbeError::NoLink(LinkError::Unreachable { .. } | LinkError::Closed { .. }) => {
-                tracing::info!(target: LOG_TARGET, seed = %self.seed, reason = message, "seed unreachable");
+                tracing::info!(seed = %self.seed, reason = message, "seed unreachable");
             }
             ProbeError::NoAddress(_) | ProbeError::NoLink(_) => {
-                tracing::warn!(target: LOG_TARGET, seed = %self.seed, reason = message, "cannot use seed");
+                tracing::warn!(seed = %self.seed, reason = message, "cannot use seed");
             }
         }
         self.last_error = message;

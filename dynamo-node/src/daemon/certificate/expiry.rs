@@ -10,9 +10,6 @@ use tokio::time::timeout;
 use crate::diagnostics::warnings::HAS_FINDING;
 use crate::gateway::GatewayTls;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::certificate::expiry";
-
 /// A certificate with less time left triggers a warning. A short-lived one does so later.
 const EXPIRY_WARNING_MS: u64 = 14 * 86_400_000;
 
@@ -53,13 +50,13 @@ impl Expiring for GatewayTls {
         let Some(certificate) = &self.certificate else { return };
         match validity {
             Validity::Valid => {
-                tracing::info!(target: LOG_TARGET, %certificate, "the gateway certificate is valid");
+                tracing::info!(%certificate, "the gateway certificate is valid");
             }
             Validity::ExpiresSoon => {
-                tracing::warn!(name: HAS_FINDING, target: LOG_TARGET, %certificate, "the gateway certificate expires soon");
+                tracing::warn!(name: HAS_FINDING, %certificate, "the gateway certificate expires soon");
             }
             Validity::Expired => {
-                tracing::error!(name: HAS_FINDING, target: LOG_TARGET, %certificate, "the gateway certificate has expired; replace its files");
+                tracing::error!(name: HAS_FINDING, %certificate, "the gateway certificate has expired; replace its files");
             }
         }
     }
@@ -75,14 +72,13 @@ impl Expiring for Identity {
         let serial = &self.serial;
         match validity {
             Validity::Valid => {
-                tracing::info!(target: LOG_TARGET, days, serial, "the node certificate is valid");
+                tracing::info!(days, serial, "the node certificate is valid");
             }
             Validity::ExpiresSoon => {
-                tracing::warn!(name: HAS_FINDING, target: LOG_TARGET, days, serial, "the node certificate expires soon");
+                tracing::warn!(name: HAS_FINDING, days, serial, "the node certificate expires soon");
             }
             Validity::Expired => tracing::error!(
                 name: HAS_FINDING,
-                target: LOG_TARGET,
                 serial,
                 "the node certificate has expired, so peers and clients reject this node; run \
                  `dynamo-ctl doctor` on the CA host for the commands that replace it"

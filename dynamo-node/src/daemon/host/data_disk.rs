@@ -13,9 +13,6 @@ use super::mounts::{Mounts, real_path, unescape};
 use crate::config::Config;
 use crate::daemon::fatal::{Exit, FatalError};
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::host::data_disk";
-
 const FSTAB: &str = "/etc/fstab";
 
 #[derive(Serialize, Deserialize)]
@@ -92,7 +89,7 @@ pub(crate) fn remember(config: &Config, mounts: &Mounts) {
     let record = Record { data_dir, mount_point: point.to_owned(), boot: boot_of(&real) };
     let text = toml::to_string(&record).map_err(std::io::Error::other);
     if let Err(error) = text.and_then(|text| dynamo_files::write(&path, &text, 0o644)) {
-        tracing::info!(target: LOG_TARGET, path = %path.display(), %error, "cannot record the data disk; its absence is noticed only if {FSTAB} lists it");
+        tracing::info!(path = %path.display(), %error, "cannot record the data disk; its absence is noticed only if {FSTAB} lists it");
     }
 }
 

@@ -21,9 +21,6 @@ use self::outages::Outages;
 use self::siblings::SiblingScan;
 use crate::diagnostics::warnings::HAS_FINDING;
 
-/// Log filters use this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "dynamo_node::observe::vitals";
-
 const HOUR_MS: u64 = 3_600_000;
 const EPISODES_MAX: usize = 32;
 
@@ -257,7 +254,7 @@ impl Monitor {
         let is_slow = self.syncs.mean_us.min(self.syncs.mean_before_us) >= SLOW_SYNC_US;
         // A disk near the threshold keeps crossing it, so only the first episode within an hour is logged.
         if is_slow && self.episodes.iter().all(|episode| episode.kind != EpisodeKind::SlowDisk) {
-            tracing::warn!(name: HAS_FINDING, target: LOG_TARGET, sync_ms = self.syncs.mean_us / 1_000, "disk syncs are slow");
+            tracing::warn!(name: HAS_FINDING, sync_ms = self.syncs.mean_us / 1_000, "disk syncs are slow");
         }
         self.set(now, EpisodeKind::SlowDisk, is_slow);
     }
