@@ -9,6 +9,7 @@ use dynamo_transport::Identity;
 use dynamo_types::id::ClusterId;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -120,7 +121,9 @@ fn is_address(host: &str) -> bool {
 }
 
 pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-    let config = ClientConfig::builder()
+    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(VerifyLater))
         .with_no_client_auth();
@@ -130,7 +133,7 @@ pub(super) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStre
 }
 
 fn algorithms() -> WebPkiSupportedAlgorithms {
-    rustls::crypto::aws_lc_rs::default_provider().signature_verification_algorithms
+    default_provider().signature_verification_algorithms
 }
 
 /// Checks only that the server holds the key of its certificate.

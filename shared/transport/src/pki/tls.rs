@@ -96,7 +96,9 @@ impl Credentials {
     }
 
     fn tcp_config(&self, key: &Arc<CertifiedKey>) -> rustls::ServerConfig {
-        let mut tls = rustls::ServerConfig::builder_with_protocol_versions(&[&TLS13, &TLS12])
+        let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+            .with_protocol_versions(&[&TLS13, &TLS12])
+            .expect("the default provider has cipher suites for both versions")
             .with_client_cert_verifier(Arc::new(crate::pki::trust::OptionalClientAuth {
                 all: self.trust.client_verifier(),
             }))
