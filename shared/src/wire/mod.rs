@@ -51,7 +51,7 @@ use serde::de::DeserializeOwned;
 
 #[doc(hidden)]
 pub use feature::Feature;
-pub use protocol::Protocol;
+pub use protocol::{Never, Protocol};
 
 /// The released path of [`status`], and of the requests that [`control`] supersedes.
 pub mod look {

@@ -76,15 +76,24 @@ use super::{NotAMessage, SCRATCH, SCRATCH_BYTES_MAX};
 pub struct Protocol(u16);
 
 impl Protocol {
-    /// The protocol of the first release.
+    /// The oldest format of stored data.
     pub const FIRST: Self = Self(1);
 
-    /// The newest supported protocol.
-    pub const NEWEST: Self = Self(7);
+    /// The oldest protocol that connections speak, and that a serving cluster has. Older ones are only formats of
+    /// stored data.
+    pub const OLDEST_LIVE: Self = Self(7);
 
-    /// All supported protocols, newest first.
+    /// The protocol of this release.
+    pub const NEWEST: Self = Self(8);
+
+    /// The protocols that stored data can have, newest first.
     pub fn all() -> impl Iterator<Item = Self> {
         (Self::FIRST.0..=Self::NEWEST.0).rev().map(Self)
+    }
+
+    /// The protocols that connections speak, newest first.
+    pub fn live() -> impl Iterator<Item = Self> {
+        (Self::OLDEST_LIVE.0..=Self::NEWEST.0).rev().map(Self)
     }
 
     /// The protocol with this number, if it is supported.
@@ -120,6 +129,11 @@ impl std::fmt::Display for Protocol {
         self.0.fmt(f)
     }
 }
+
+/// The payload of a retired variant, which keeps the positions of later variants. It has no value, so the variant
+/// is never sent and fails to decode. `#[serde(skip)]` would renumber the variants in the decoder only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Never {}
 
 /// A message needs a newer protocol than the peer or the cluster supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -164,7 +164,7 @@ pub fn taking_long_datagrams(mut endpoint: EndpointConfig) -> EndpointConfig {
 impl Settings {
     /// The ALPN identifiers of a plane for each enabled protocol version, newest first.
     pub(crate) fn alpns(&self, plane: Plane) -> impl Iterator<Item = Vec<u8>> {
-        let enabled = Protocol::all().filter(|protocol| *protocol <= self.protocol_max);
+        let enabled = Protocol::live().filter(|protocol| *protocol <= self.protocol_max);
         enabled.map(move |protocol| plane.alpn(protocol))
     }
 

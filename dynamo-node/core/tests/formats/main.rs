@@ -30,7 +30,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// The newest released protocol. `UPDATE=1` never rewrites its files, or older ones.
-const RELEASED: u16 = 6;
+const RELEASED: u16 = 7;
 
 /// A visitor over every type that is sent or stored.
 trait Visit {

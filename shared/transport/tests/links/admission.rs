@@ -114,7 +114,7 @@ async fn alert(dialled: Result<(quinn::Endpoint, quinn::Connection), ConnectionE
 async fn rejects_client_without_certificate() {
     let authority = authority(1);
     let node = node(&authority);
-    let dialled = dial_raw(&authority, None, &Plane::Status.alpn(Protocol::FIRST), node.local_addr()).await;
+    let dialled = dial_raw(&authority, None, &Plane::Status.alpn(Protocol::NEWEST), node.local_addr()).await;
     assert_eq!(alert(dialled).await, 116, "certificate_required");
     eventually(|| node.counters().refused_no_certificate, 1).await;
 }
@@ -132,7 +132,7 @@ async fn reports_rejections_with_peer_details() {
         report.reason,
         "the certificate's role is operator: only admin certificates may change the cluster"
     );
-    let _ = dial_raw(&authority, None, &Plane::Admin.alpn(Protocol::FIRST), node.local_addr()).await;
+    let _ = dial_raw(&authority, None, &Plane::Admin.alpn(Protocol::NEWEST), node.local_addr()).await;
     let report = node.next_turned_away().await.unwrap();
     assert_eq!((report.identity, report.plane), (None, None));
     assert!(report.reason.contains("peer sent no certificates"), "{}", report.reason);
@@ -148,11 +148,11 @@ async fn disconnect_is_not_a_rejection() {
     let node = node(&authority);
     let issued = authority.issue(&subject(Role::Admin), long()).unwrap();
     let dialled =
-        dial_raw(&authority, Some(&issued), &Plane::Status.alpn(Protocol::FIRST), node.local_addr()).await;
+        dial_raw(&authority, Some(&issued), &Plane::Status.alpn(Protocol::NEWEST), node.local_addr()).await;
     let (endpoint, connection) = dialled.unwrap();
     connection.close(0_u8.into(), b"");
     endpoint.wait_idle().await;
-    let _ = dial_raw(&authority, None, &Plane::Status.alpn(Protocol::FIRST), node.local_addr()).await;
+    let _ = dial_raw(&authority, None, &Plane::Status.alpn(Protocol::NEWEST), node.local_addr()).await;
     let report = node.next_turned_away().await.unwrap();
     assert!(report.reason.contains("peer sent no certificates"), "{}", report.reason);
 }
@@ -273,7 +273,7 @@ async fn rejects_trusted_certificates_with_invalid_identities() {
         (vec!["dynamo://00000000000000000000000000000002/admin/a"], "this is cluster 0000"),
     ] {
         let issued = forged(&authority, &uris);
-        let alpn = Plane::Status.alpn(Protocol::FIRST);
+        let alpn = Plane::Status.alpn(Protocol::NEWEST);
         let (_endpoint, connection) =
             dial_raw(&authority, Some(&issued), &alpn, node.local_addr()).await.unwrap();
         match connection.closed().await {

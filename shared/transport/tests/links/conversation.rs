@@ -54,7 +54,7 @@ async fn concurrent_requests_complete_out_of_order() {
 async fn negotiates_newest_common_protocol() {
     let authority = authority(1);
     let speaks = |protocol_max| Settings { protocol_max, ..Settings::default() };
-    for (caller, called) in [(1, 1), (1, 2), (2, 1), (2, 2)]
+    for (caller, called) in [(7, 7), (7, 8), (8, 7), (8, 8)]
         .map(|(caller, called)| (Protocol::known(caller).unwrap(), Protocol::known(called).unwrap()))
     {
         let node = node_with(&authority, speaks(called));

@@ -41,7 +41,7 @@ async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
     let good = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let issued = authority.issue(&subject(Role::Client), long()).unwrap();
     let (_endpoint, bad) =
-        dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
+        dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::NEWEST), node.local_addr())
             .await
             .unwrap();
     let mut quick = bad.open_bi().await.unwrap();
@@ -86,7 +86,7 @@ async fn rejects_unknown_stream_kind() {
     let node = node(&authority);
     let issued = authority.issue(&subject(Role::Client), long()).unwrap();
     let (_endpoint, bad) =
-        dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
+        dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::NEWEST), node.local_addr())
             .await
             .unwrap();
     let mut stream = bad.open_bi().await.unwrap();
