@@ -12,8 +12,3 @@ pub(crate) fn split_hint(problem: Problem) -> Problem {
     let Some((what, hint)) = problem.error.split_once(&format!("{NOTHING_STAGED}; ")) else { return problem };
     Problem { error: format!("{what}{NOTHING_STAGED}"), hint: Some(hint.to_owned()), ..problem }
 }
-
-/// Whether a plan's warning only repeats this change of the replication factor, for tools before release 0.3.
-pub(crate) fn repeats_replica_change(warning: &str, from: u8, to: u8) -> bool {
-    warning.starts_with(&format!("the replication factor changes from {from} to {to},"))
-}

@@ -99,7 +99,6 @@ impl Exit {
             OutcomeUnknown => Self::Unknown,
             Waiting | Full | Busy | Stopping | Left | PartitionUnreachable => Self::Unavailable,
             Malformed | StoreFailed => Self::Other,
-            // Older tools see every newer code, such as `over-quota`, as a refusal.
             _ => Self::Refused,
         }
     }

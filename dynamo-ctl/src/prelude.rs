@@ -8,7 +8,6 @@ pub(crate) use clap::Args;
 pub(crate) use dynamo_types::id::{BucketId, Name, NodeId};
 pub(crate) use dynamo_types::key::Key;
 pub(crate) use dynamo_types::map::ClusterMap;
-pub(crate) use dynamo_types::wire::Feature;
 pub(crate) use dynamo_types::wire::admin::Done;
 pub(crate) use dynamo_types::wire::cluster::{ClusterView, NodeView};
 pub(crate) use dynamo_types::wire::control::{Command, Query};

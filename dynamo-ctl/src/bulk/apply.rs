@@ -419,7 +419,7 @@ fn request(line: &Planned<'_>, write: &Write<'_>, options: &ImportOptions) -> Ba
     request
 }
 
-/// Fails if siblings were written under last-writer-wins, as nodes before 0.3 do: only one of them is left then.
+/// Fails if one of the siblings was already there as a last-writer-wins value, and has displaced others.
 async fn check_siblings(client: &Client, work: &ImportLine, options: &ImportOptions) -> Result<(), Problem> {
     let found = client.get_any(&work.bucket, &work.key, &options.get).await?.siblings;
     let mut under_lww = found.iter().filter(|found| found.policy == ConflictPolicy::Lww);
@@ -427,7 +427,7 @@ async fn check_siblings(client: &Client, work: &ImportLine, options: &ImportOpti
         && under_lww.any(|found| work.siblings.iter().any(|wanted| wanted.is(found)))
     {
         return Err(siblings_unsupported(&work.bucket)
-            .because("nodes before 0.3 cannot restore siblings under last-writer-wins"));
+            .because("one of the values was written under last-writer-wins, and displaces the others"));
     }
     Ok(())
 }

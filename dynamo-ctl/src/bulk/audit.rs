@@ -14,7 +14,7 @@ pub(crate) async fn record_deletion(app: &mut App, bucket: &Name, prefix: Option
     let prefix = prefix.and_then(|prefix| Key::new(prefix.to_vec()).ok());
     let query = Query::DeletionStarting(MassDeletion::new(bucket.clone(), prefix, keys));
     if !matches!(send(app, [query]).await, Ok(true)) {
-        app.output.note("this deletion is not audited: no node of release 0.4 or later could record it");
+        app.output.note("this deletion is not audited: no node could record it");
     }
 }
 
@@ -25,7 +25,7 @@ pub(crate) async fn record_resolve(app: &mut App, strategy: &'static str, bucket
         Query::ResolveStarting(BulkResolve { bucket: bucket.clone(), strategy: strategy.clone(), keys })
     });
     if !matches!(send(app, queries).await, Ok(true)) {
-        app.output.note("this resolve is not audited: no node of release 0.6 or later could record it");
+        app.output.note("this resolve is not audited: no node could record it");
     }
 }
 

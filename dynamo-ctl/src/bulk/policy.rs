@@ -72,11 +72,7 @@ impl Absent {
         match self {
             Self::Left => false,
             Self::Written => got.siblings.iter().all(|found| found.value.is_none() || is_original(found)),
-            // Nodes before 0.3 do not keep the original times, but the clock shows if no write was ever replaced.
-            Self::WrittenUnlessDeleted => {
-                let writes: u64 = got.clock.iter().map(|entry| entry.counter).sum();
-                got.siblings.iter().all(is_original) || writes == got.siblings.len() as u64
-            }
+            Self::WrittenUnlessDeleted => got.siblings.iter().all(is_original),
         }
     }
 }

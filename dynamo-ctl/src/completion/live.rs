@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dynamo_client::{ClientError, Profile, Settings};
+use dynamo_client::{Profile, Settings};
 use dynamo_ops::Observer;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::Plane;
@@ -55,26 +55,19 @@ pub(super) fn ask(
 }
 
 async fn cluster(observer: &Observer) -> Option<Names> {
-    // Nodes before release 0.3 refuse this query, so any first response settles it.
-    let replication = async { responses(observer, &Query::Replication).next().await?.ok() };
-    let (view, map, report) =
-        tokio::join!(first(observer, &Query::Cluster), first(observer, &Query::Map), replication);
-    let view: ClusterView = view?;
-    let map: ClusterMap = map?;
-    let report = report.unwrap_or_else(|| ReplicationReport::unchanged(view.quorum, view.partitions));
-    Some(names(&view, &map, &report))
+    let (view, map, report) = tokio::join!(
+        first(observer, &Query::Cluster),
+        first(observer, &Query::Map),
+        first(observer, &Query::Replication)
+    );
+    Some(names(&view?, &map?, &report?))
 }
 
 /// Queries all addresses and returns the first successful response.
 async fn first<T: FromReport>(observer: &Observer, query: &Query) -> Option<T> {
-    responses(observer, query).filter_map(|response| std::future::ready(response.ok())).next().await
-}
-
-fn responses<T: FromReport>(
-    observer: &Observer,
-    query: &Query,
-) -> FuturesUnordered<impl Future<Output = Result<T, ClientError>>> {
-    observer.addresses().iter().map(|&address| observer.fetch(address, query)).collect()
+    let responses: FuturesUnordered<_> =
+        observer.addresses().iter().map(|&address| observer.fetch(address, query)).collect();
+    responses.filter_map(|response| std::future::ready(response.ok())).next().await
 }
 
 fn names(view: &ClusterView, map: &ClusterMap, report: &ReplicationReport) -> Names {

@@ -16,7 +16,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 pub struct RedisPort {
     /// The bucket of each database. It is the default unless `is_open`.
     pub buckets: Vec<Name>,
-    /// Whether a node reports an open Redis port. Those before release 0.4 report nothing.
+    /// Whether a node reports an open Redis port.
     pub is_open: bool,
     /// A member that has not responded.
     silent: Option<SocketAddr>,

@@ -39,7 +39,7 @@ impl InputBytes {
 /// One version of a key in an exported record.
 #[derive(Debug, Default, Serialize)]
 pub struct SiblingOut {
-    /// Only for a set or a map. Releases before 0.3 reject these fields, and read a counter as a string.
+    /// Only for a set or a map.
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     data_type: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,7 +55,7 @@ pub struct SiblingOut {
     written_ms: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     written_by: Option<String>,
-    /// Only in the file of `conflict resolve --save`. Releases before 0.7 reject it, and must be able to read exports and backups.
+    /// Only in the file of `conflict resolve --save`.
     #[serde(skip_serializing_if = "Option::is_none")]
     conditions: Option<Circumstances>,
 }

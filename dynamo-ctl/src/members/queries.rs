@@ -1,4 +1,4 @@
-//! Queries about the whole cluster, and the features of its protocol.
+//! Queries about the whole cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,7 +6,6 @@ use std::time::Duration;
 use dynamo_ops::findings::background::Activity;
 use dynamo_ops::health::sites::Sites;
 use dynamo_types::id::BucketId;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::background::JobKind;
 use dynamo_types::wire::control::{FromReport, Query};
 use dynamo_types::wire::replication::ReplicationReport;
@@ -26,24 +25,9 @@ impl Members {
         Ok(self.observer.fetch_any(&self.order, query).await?)
     }
 
-    /// Whether the cluster has finished the upgrade that introduced a feature.
-    pub fn supports(&self, feature: Feature) -> bool {
-        self.view.protocol.supports(feature)
-    }
-
-    /// Fails with this message unless the cluster supports the feature.
-    pub fn require(&self, feature: Feature, error: &str) -> Result<(), Problem> {
-        let hint = "upgrade every node, then run `dynamo-ctl upgrade finish`";
-        if self.supports(feature) { Ok(()) } else { Err(Problem::refused(error).with_hint(hint)) }
-    }
-
-    /// The cluster-wide settings. Those of background work are `None` until the cluster supports them.
+    /// The cluster-wide settings.
     pub async fn settings(&self) -> Result<ClusterConfig, Problem> {
-        let mut settings: ClusterConfig = self.fetch(&Query::Settings).await?;
-        if !self.supports(Feature::BackgroundSettings) {
-            settings.background = None;
-        }
-        Ok(settings)
+        self.fetch(&Query::Settings).await
     }
 
     /// The settings of all buckets.
@@ -51,11 +35,8 @@ impl Members {
         self.fetch(&Query::Buckets).await
     }
 
-    /// The replication factor and its changes. It cannot change before protocol 3, so older nodes are not asked.
+    /// The replication factor and its changes.
     pub async fn replication(&self) -> Result<ReplicationReport, Problem> {
-        if !self.supports(Feature::ReplicaChanges) {
-            return Ok(ReplicationReport::unchanged(self.view.quorum, self.view.partitions));
-        }
         self.fetch(&Query::Replication).await
     }
 

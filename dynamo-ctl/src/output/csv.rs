@@ -1,6 +1,6 @@
 //! The order of CSV columns, and the encoding of cells.
 //!
-//! Scripts select columns by position. A document's original fields are in alphabetical order, as in release 0.3.
+//! Scripts select columns by position. A document's original fields are in alphabetical order.
 //! Later ones follow in the order of `appended-columns.txt`, which the test of `shapes.json` keeps complete.
 
 use std::io;

@@ -46,7 +46,7 @@ pub struct ChangeForm {
     pub is_new_zone: Option<bool>,
     /// For replacements, the pending node.
     pub by: Option<Name>,
-    /// The new replication factor. Omitted for other kinds, because older tools reject unknown fields.
+    /// The new replication factor. Omitted for other kinds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<u8>,
     /// The new owners of partitions. Omitted like `replicas`.
@@ -270,7 +270,7 @@ mod tests {
         let five = r#"{"change": "replicas", "replicas": 5}"#;
         let leave = Change::Leave { node: "b".parse().unwrap() };
         let both = read(&format!(r#"[{five}, {{"change": "leave", "node": "b"}}]"#));
-        assert_eq!(both, Ok(PlanQuery::new(vec![leave.clone()], Some(5))));
+        assert_eq!(both, Ok(PlanQuery::new(vec![leave], Some(5))));
         for (json, reason) in [
             (&*format!("[{five}, {five}]"), "more than once"),
             (r#"[{"change": "replicas"}]"#, "missing `replicas`"),
@@ -280,8 +280,6 @@ mod tests {
         ] {
             assert!(read(json).unwrap_err().contains(reason), "{json}");
         }
-        let written = serde_json::to_string(&ChangeForm::from(&leave)).unwrap();
-        assert!(!written.contains("replicas"), "older tools must still read it: {written}");
     }
 
     #[test]

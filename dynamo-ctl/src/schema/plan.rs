@@ -8,7 +8,6 @@ use dynamo_types::wire::plan::{Blocker, Plan, Share};
 use dynamo_types::wire::replication::PlanQuery;
 use serde::{Deserialize, Serialize};
 
-use crate::compat::repeats_replica_change;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
 use crate::schema::change::ChangeForm;
@@ -36,8 +35,7 @@ pub struct PlanForm {
     /// N before the plan, or 0 if unknown.
     #[serde(default)]
     pub n: u8,
-    /// N, R and W after a change of the replication factor. Omitted without one, because older tools reject
-    /// unknown fields.
+    /// N, R and W after a change of the replication factor. Omitted without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum_after: Option<QuorumForm>,
     #[serde(default)]
@@ -50,7 +48,7 @@ pub struct PlanForm {
     pub bytes: u64,
     /// The estimated time to copy the data. Null without a transfer limit, which scripts may rely on.
     pub time_ms: Option<u64>,
-    /// The estimate without a transfer limit. Not in the JSON, because older tools reject unknown fields.
+    /// The estimate without a transfer limit. Not in the JSON, because 0.7 rejects a plan file with unknown fields.
     #[serde(skip)]
     pub unlimited_time_ms: Option<u64>,
     /// The lowest number of live replicas that any partition has during the operation; with sites, in one of them.
@@ -175,7 +173,6 @@ impl PlanFile {
         if let Some(n) = others.replicas {
             file.plan.changes.push(ChangeForm::replicas(n));
             file.plan.quorum_after = view.quorum.resized(n).ok().map(QuorumForm::from);
-            file.plan.warnings.retain(|warning| !repeats_replica_change(warning, view.quorum.n(), n));
         }
         file.plan.changes.extend(others.reassignments.iter().map(ChangeForm::from));
         file.plan.unlimited_time_ms =
@@ -244,7 +241,7 @@ impl From<&Blocker> for BlockerForm {
             code: blocker.code.clone(),
             reason: blocker.reason.clone(),
             partitions: blocker.partitions.iter().map(|partition| partition.0).collect(),
-            // Nodes let older tools force this one, but `plan commit` declares no running member lost.
+            // Nodes allow forcing this one, but `plan commit` declares no running member lost.
             may_insist: blocker.may_insist && blocker.code != "alive",
         }
     }

@@ -17,7 +17,6 @@ pub(crate) async fn configure(
     expects: BucketExpects,
     patch: BucketConfigPatch,
 ) -> Result<(u64, BucketId, bool), Stop> {
-    require_support(members, &patch)?;
     let command = Command::ConfigureBucket { name: name.clone(), expects, patch: Box::new(patch) };
     let Done::BucketSet { version, id, is_new } = members.command(app, &command, &["bucket list"]).await?
     else {
@@ -25,21 +24,6 @@ pub(crate) async fn configure(
     };
     members.await_propagation(app, version).await;
     Ok((version, id, is_new))
-}
-
-pub(crate) fn require_support(members: &Members, patch: &BucketConfigPatch) -> Result<(), Problem> {
-    if patch.sets_collection_limits() {
-        members
-            .require(Feature::CollectionLimits, "collection limits need a finished upgrade to release 0.4")?;
-    }
-    if patch.local_conditions.is_some() {
-        members.require(Feature::SiteFailover, "local conditions need a finished upgrade to release 0.6")?;
-    }
-    if (patch.quota_bytes, patch.quota_keys, patch.linearizable) == (None, None, None) {
-        return Ok(());
-    }
-    let error = "quotas and linearizable buckets need a finished upgrade to release 0.3";
-    members.require(Feature::ControlRequests, error)
 }
 
 /// The consequences of a change that are easy to overlook. `old` is `None` for a new bucket.

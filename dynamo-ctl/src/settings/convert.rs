@@ -17,11 +17,6 @@ pub(crate) async fn check(
     let name = &bucket.name;
     let (cause, advice) = if bucket.conflict_policy != ConflictPolicy::Lww {
         ("it keeps siblings".to_owned(), format!("run `dynamo-ctl bucket set {name} --conflicts lww` first"))
-    } else if !members.supports(Feature::WriteOrder) {
-        (
-            "the upgrade to release 0.4 is not finished".to_owned(),
-            "upgrade every node, then run `dynamo-ctl upgrade finish`".to_owned(),
-        )
     } else if let Some(cause) = pending_writes(members, &Survey::take(app, members).await?) {
         (cause, "retry when all nodes are up and `dynamo-ctl hint list` is empty".to_owned())
     } else if any_in(app, id).await? {

@@ -1,15 +1,9 @@
-//! Checks a change of the cluster-wide defaults, and warns of its consequences.
+//! Warns of the consequences of a change of the cluster-wide defaults.
 
 use dynamo_types::level::Durability;
 use dynamo_types::wire::settings::ClusterConfig;
 
-use crate::prelude::*;
 use crate::schema::cluster::overlap_warning;
-
-pub(crate) fn require_local_quorums(members: &Members) -> Result<(), Problem> {
-    let error = "replicas per zone need a finished upgrade to release 0.5; nothing was changed";
-    members.require(Feature::LocalQuorums, error)
-}
 
 /// The consequences of a change that are easy to overlook.
 pub(crate) fn cluster_warnings(n: u8, before: &ClusterConfig, after: &ClusterConfig) -> Vec<String> {

@@ -46,7 +46,6 @@ pub(crate) async fn staged_plan(members: &Members) -> Result<PlanFile, Problem> 
 
 /// Fetches the plan for these changes together with the staged ones.
 pub(crate) async fn plan_with(members: &Members, changes: PlanQuery) -> Result<PlanFile, Problem> {
-    check_protocol(members, &changes)?;
     plan(members, changes, &members.replication().await?).await
 }
 
@@ -69,7 +68,6 @@ async fn plan(
 /// The current lists, and those that a new reassignment would apply to, with the plan that leads there.
 pub(crate) async fn reassignment_base(members: &Members) -> Result<Base, Problem> {
     let nothing = PlanQuery::reassigning(Reassignment::default());
-    check_protocol(members, &nothing)?;
     let plan: Plan = members.fetch(&Query::Plan(nothing)).await.map_err(split_hint)?;
     let map = members.map().await?;
     let mut lists = map.replicas.clone();
@@ -92,20 +90,6 @@ impl Base {
     }
 }
 
-fn check_protocol(members: &Members, changes: &PlanQuery) -> Result<(), Problem> {
-    if !changes.reassignments.is_empty() {
-        let error = "moving single partitions needs a finished upgrade to release 0.4; nothing was staged";
-        return members.require(Feature::Reassignments, error);
-    }
-    if changes.replicas.is_none() {
-        return Ok(());
-    }
-    let error = "changing the replication factor needs a finished upgrade to release 0.3; nothing was staged";
-    let cause =
-        format!("the cluster is at protocol {}, and the change needs protocol 3", members.view.protocol);
-    members.require(Feature::ReplicaChanges, error).map_err(|problem| problem.because(cause))
-}
-
 /// [`stage_all`] for membership changes.
 pub(crate) async fn stage(
     app: &mut App,
@@ -123,7 +107,6 @@ pub(crate) async fn stage_all(
     changes: PlanQuery,
     dry_run: bool,
 ) -> Result<Exit, Stop> {
-    check_protocol(members, &changes)?;
     if dry_run {
         let plan = plan_with(members, changes).await?;
         print(&mut app.output, plan, Some("resulting plan:"))?;

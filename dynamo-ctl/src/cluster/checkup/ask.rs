@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use dynamo_client::ClientError;
 use dynamo_ops::findings::checkup::Unanswered;
-use dynamo_types::compat::encode_query;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::control::FromReport;
 use dynamo_types::wire::status::Whoami;
@@ -18,15 +17,14 @@ pub(super) struct Answers<T> {
     pub(super) missing: Vec<Unanswered>,
 }
 
-/// `subject` says what the query checks. Nodes whose release lacks the query are left out.
+/// `subject` says what the query checks.
 pub(super) async fn ask<T: FromReport>(
     members: &Members,
     survey: &Survey,
     query: Query,
     subject: &'static str,
 ) -> Answers<T> {
-    let nodes = survey.responding().filter(|(_, report)| encode_query(report.whoami.speaks, &query).is_ok());
-    let asked = nodes.map(async |(node, report)| {
+    let asked = survey.responding().map(async |(node, report)| {
         let error = match fetch(members, node, &query).await {
             Ok(answer) => return Ok((node.node, answer)),
             Err(error) => error.cause().unwrap_or_else(|| error.to_string()),

@@ -10,11 +10,7 @@ use crate::prelude::*;
 /// The cluster-wide settings of a file. The arrays below have this order.
 pub(super) const SETTINGS: [&str; 5] = ["replicas", "r", "w", "strict", "durability"];
 
-/// Nothing is declared until the cluster can keep the record.
 pub(super) async fn fetch(members: &Members) -> Result<Declarations, Problem> {
-    if !members.supports(Feature::Declarations) {
-        return Ok(Declarations::default());
-    }
     members.fetch(&Query::Declarations).await
 }
 
@@ -30,7 +26,7 @@ pub(super) async fn record(app: &mut App, file: &ClusterFile) -> Result<(), Stop
         settings: settings.filter(|(_, is_set)| *is_set).map(|(key, _)| key.to_owned()).collect(),
         buckets: buckets.into_keys().collect(),
     };
-    if after != before && members.supports(Feature::Declarations) {
+    if after != before {
         members.apply(app, &Command::Declare(after), &["status"]).await?;
     }
     Ok(())
@@ -88,10 +84,7 @@ impl Wanted {
         settings.w = self.w.unwrap_or(settings.w);
         settings.strict = self.strict.unwrap_or(settings.strict);
         settings.durability = self.durability.unwrap_or(settings.durability);
-        // Older nodes do not report the setting, which is then off.
-        if self.local_quorums == Some(settings.local_quorums != Some(true)) {
-            settings.local_quorums = self.local_quorums;
-        }
+        settings.local_quorums = self.local_quorums.or(settings.local_quorums);
         settings
     }
 

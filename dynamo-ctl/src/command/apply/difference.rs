@@ -211,7 +211,6 @@ impl Difference {
             return Ok(());
         }
         let Some(is_on) = wanted else { return Ok(()) };
-        defaults::require_local_quorums(members)?;
         let kept = members.members().filter(|member| !removes && !file.nodes.contains_key(&member.name));
         let zones_after: BTreeSet<Name> =
             file.nodes.values().map(NodeEntry::zone).chain(kept.map(|member| member.zone.clone())).collect();

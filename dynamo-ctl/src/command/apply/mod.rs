@@ -18,7 +18,7 @@ use crate::cluster_file::bucket::patch;
 use crate::members::freshness::require_current;
 use crate::operation::{WaitArgs, follow};
 use crate::prelude::*;
-use crate::settings::bucket::{configure, require_support};
+use crate::settings::bucket::configure;
 use crate::settings::convert;
 use crate::settings::key_count::check_empty;
 use crate::staging::report;
@@ -204,7 +204,6 @@ impl Apply {
             return Ok(difference);
         }
         for BucketChange { before, after } in &difference.buckets {
-            require_support(&members, &patch(&BucketConfig::new(after.name.clone()), after))?;
             if let Some((id, before)) =
                 before.as_ref().filter(|(_, before)| after.linearizable && !before.linearizable)
             {

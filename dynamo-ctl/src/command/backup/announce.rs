@@ -27,8 +27,7 @@ pub(super) async fn announce(app: &mut App, members: &Members, manifest: &Manife
         observer.query(node.address, &Query::BackupCompleted(record)).await.is_ok()
     };
     let is_recorded = join_all(members.members().map(notify)).await.contains(&true);
-    // Older releases keep no record.
-    if !is_recorded && members.supports(Feature::ControlRequests) {
+    if !is_recorded {
         app.output
             .note("the backup is complete, but no node recorded it; monitoring may report it as missing");
     }

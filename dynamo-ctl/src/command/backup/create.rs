@@ -86,7 +86,7 @@ impl Subcommand for BackupCreate {
         let members = Members::find(app).await?;
         let client = app.client().await?;
         let node = self.node.as_ref().map(|name| members.member(name)).transpose()?;
-        let unconfirmed = self.confirm_buckets(&members, &client).await?;
+        let unconfirmed = self.confirm_buckets(&client).await?;
         // The settings have to come from a node that knows those buckets.
         let map = client.map();
         let newer = if map.version > members.view.version { Some(Members::find(app).await?) } else { None };
@@ -179,10 +179,10 @@ impl Subcommand for BackupCreate {
 
 impl BackupCreate {
     /// Returns why the backup may lack buckets, if it may. In a disaster, that is better than no backup.
-    async fn confirm_buckets(&self, members: &Members, client: &Client) -> Result<Option<Problem>, Problem> {
+    async fn confirm_buckets(&self, client: &Client) -> Result<Option<Problem>, Problem> {
         let poller = Poller::new(RETRY_INTERVAL, Some(self.retry_for));
         loop {
-            let confirmed = bucket_list::confirm(members, client).await;
+            let confirmed = bucket_list::confirm(client).await;
             let map = client.map();
             match (confirmed, self.bucket.iter().find(|name| map.bucket_named(name).is_none())) {
                 (Ok(()), Some(name)) => return Err(unknown_bucket(&map, name)),

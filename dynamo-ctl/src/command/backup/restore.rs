@@ -137,7 +137,7 @@ impl Subcommand for Restore {
         let (dir, manifest) = self.selection.open(&mut app.output)?;
         let mut members = Members::find(app).await?;
         let client = app.client_for_writes(self.dry_run).await?;
-        let confirmed = bucket_list::confirm(&members, &client).await;
+        let confirmed = bucket_list::confirm(&client).await;
         let map = client.map();
         // A stale map must not make a bucket look deleted.
         if manifest.buckets.iter().any(|saved| map.bucket_named(self.target(saved)).is_none()) {

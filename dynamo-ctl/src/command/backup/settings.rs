@@ -42,7 +42,7 @@ fn quota_patch(quota: Quota) -> BucketConfigPatch {
     patch
 }
 
-/// The size that nodes compare with the value limit. Those of release 0.3 include the encoding of a collection.
+/// The size that nodes compare with the value limit.
 fn request_bytes(version: &ImportSibling) -> u64 {
     match &version.collection {
         Some(collection) => Operation::Replace(collection.clone(), Expiry::Never).value_bytes() as u64,
@@ -116,8 +116,8 @@ impl<'a> Destination<'a> {
 
     pub(super) async fn create(&mut self, app: &mut App) -> Result<(), Stop> {
         let wanted = &self.wanted;
-        let has_quota = wanted.quota.is_set() && self.members.supports(Feature::ControlRequests);
-        let mut patch = if has_quota { quota_patch(wanted.quota) } else { BucketConfigPatch::default() };
+        let mut patch =
+            if wanted.quota.is_set() { quota_patch(wanted.quota) } else { BucketConfigPatch::default() };
         patch.r = Some(wanted.r);
         patch.w = Some(wanted.w);
         patch.strict = Some(wanted.strict);
@@ -126,12 +126,9 @@ impl<'a> Destination<'a> {
         patch.value_bytes_max = Some(wanted.value_bytes_max);
         patch.time_to_live_ms = Some(wanted.time_to_live_ms);
         patch.siblings_max = Some(wanted.siblings_max);
-        if self.members.supports(Feature::CollectionLimits) {
-            patch.collection_entries_max = wanted.collection_limits.entries.map(Some);
-            patch.collection_bytes_max = wanted.collection_limits.bytes.map(Some);
-        }
-        patch.local_conditions =
-            (wanted.local_conditions && self.members.supports(Feature::SiteFailover)).then_some(true);
+        patch.collection_entries_max = wanted.collection_limits.entries.map(Some);
+        patch.collection_bytes_max = wanted.collection_limits.bytes.map(Some);
+        patch.local_conditions = wanted.local_conditions.then_some(true);
         patch.linearizable = wanted.linearizable.then_some(true);
         if let Err(stop) = self.change(app, BucketExpects::Absent, patch).await {
             // An application's first write to a Redis database may have created it meanwhile.

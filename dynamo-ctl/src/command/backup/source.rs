@@ -89,7 +89,7 @@ impl Source<'_> {
         }
     }
 
-    /// The records in ascending ranges of leaves; `None` if there is nothing to read. Older nodes return those in between too.
+    /// The records in ascending ranges of leaves; `None` if there is nothing to read.
     pub(super) fn pages(&self, buckets: &[BucketId], leaves: &[(u32, u32)]) -> Option<Pages<'_>> {
         let mut scan = self.scan(buckets, leaves.first()?.0, leaves.last()?.1)?;
         if leaves.len() > 1 {

@@ -58,17 +58,16 @@ fn document(
 
 /// Fetches bucket usage. If no member reports it, prints a note and returns an empty report.
 pub(super) async fn usage(members: &Members, output: &mut Output) -> UsageReport {
-    // During an upgrade, one member may refuse the query and the next answer it.
-    for &address in members.order() {
-        if let Ok(report) = members.observer().fetch::<UsageReport>(address, &Query::BucketUsage).await {
-            if report.is_estimate {
-                output.note("keys and sizes are estimates (~): replicas are unreachable, catching up or still counting");
-            }
-            return report;
-        }
+    let Ok(report) = members.fetch::<UsageReport>(&Query::BucketUsage).await else {
+        output.note("keys, sizes and quotas are unknown: no node reported them");
+        return UsageReport::default();
+    };
+    if report.is_estimate {
+        output.note(
+            "keys and sizes are estimates (~): replicas are unreachable, catching up or still counting",
+        );
     }
-    output.note("keys, sizes and quotas are unknown: no node of release 0.3 or later reported them");
-    UsageReport::default()
+    report
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use crate::cluster_file::bucket::describe;
 use crate::members::freshness::require_current;
 use crate::prelude::*;
 use crate::schema::bucket::BucketForm;
-use crate::settings::bucket::{bucket_warnings, configure, require_support};
+use crate::settings::bucket::{bucket_warnings, configure};
 use crate::settings::convert;
 use crate::settings::effects;
 
@@ -68,7 +68,6 @@ impl Subcommand for BucketSet {
             return Err(Problem::usage(nothing).with_hint("see `dynamo-ctl bucket set --help`").into());
         }
         check(&patch, &map)?;
-        require_support(&members, &patch)?;
         let old = before.map_or_else(|| BucketConfig::new(self.bucket.clone()), |(_, bucket)| bucket.clone());
         let id = before.map(|(id, _)| *id);
         let new = patch.apply(&old);

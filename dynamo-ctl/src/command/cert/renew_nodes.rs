@@ -70,15 +70,6 @@ pub(super) async fn run(
     let mut renewals = Vec::new();
     let mut rows = Vec::new();
     for node in members.members() {
-        if node.program.as_ref().is_some_and(|program| !program.speaks.supports(Feature::RemoteRenewal)) {
-            let error = format!(
-                "{} runs a release before 0.4, which cannot be renewed remotely; nothing was changed",
-                node.name
-            );
-            return Err(Problem::refused(error)
-                .with_hint("upgrade it, or copy its certificate here, run `dynamo-ctl cert renew FILE`, and copy both new files back")
-                .into());
-        }
         match fetch(&members, node, &Query::Renewal, app.timeout()).await {
             Ok(request) => renewals.push(certify(app, &members, node, &request, authority, days).await?),
             Err(problem) if problem.exit == Exit::Unavailable => {

@@ -20,11 +20,10 @@ use crate::units::micros_short;
 ///
 /// WORK is a client's share of the last minute's work: an estimate of the CPU time that it cost all nodes. It counts reads, writes,
 /// bytes, the keys that listings read, the size of updated sets and maps, and the running time of scripts, but no waiting.
-/// Nodes before release 0.5 do not report it.
 ///
 /// SIBLINGS counts a client's puts and deletes that left their key with siblings, since the nodes started. NO CONTEXT, in the
 /// wide table, counts those that had no context: that client writes without reading. Siblings that only meet later, as after a
-/// network partition, are not counted. Nodes before release 0.7 count none.
+/// network partition, are not counted.
 #[derive(Debug, Args)]
 pub(super) struct ClientList {
     /// Only the clients of this node.
@@ -84,12 +83,6 @@ impl Subcommand for ClientList {
             .sort_by_key(|(_, (stats, _))| Reverse((self.rank(stats), stats.recent.requests, stats.last_ms)));
         if groups.is_empty() {
             app.output.note("no client has connected since the nodes started");
-        }
-        let lacks_work = |client: &ClientStats| client.total.requests > 0 && client.total.work_us == 0;
-        if matches!(self.sort, Order::Work)
-            && reports.iter().flat_map(|report| &report.clients).any(lacks_work)
-        {
-            app.output.note("nodes before release 0.5 do not report work, so their clients rank too low");
         }
         let all_work_us =
             groups.iter().map(|(_, (stats, _))| stats.recent.work_us).fold(0, u64::saturating_add);

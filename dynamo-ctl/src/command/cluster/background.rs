@@ -23,18 +23,13 @@ impl BackgroundArgs {
         *self == Self::default()
     }
 
-    /// The new settings; `None` if the cluster has none and no flag needs them.
     pub(super) fn applied_to(
         &self,
         before: Option<BackgroundSettings>,
-        members: &Members,
     ) -> Result<Option<BackgroundSettings>, Problem> {
         if self.is_empty() {
             return Ok(before);
         }
-        let error = "background settings need a finished upgrade to release 0.3";
-        let cause = format!("the cluster is at protocol {}, and they need protocol 3", members.view.protocol);
-        members.require(Feature::BackgroundSettings, error).map_err(|problem| problem.because(cause))?;
         let mut background = before.ok_or_else(unexpected_response)?;
         background.latency_objective_ms = self.latency_objective.unwrap_or(background.latency_objective_ms);
         background.min_percent = self.background_min.unwrap_or(background.min_percent);

@@ -12,7 +12,7 @@ use crate::args::bucket_settings::{bad_setting, check_quorums, value_limit};
 use crate::members::freshness::require_current;
 use crate::prelude::*;
 use crate::schema::cluster::SettingsForm;
-use crate::settings::defaults::{cluster_warnings, require_local_quorums};
+use crate::settings::defaults::cluster_warnings;
 use crate::settings::effects::{self, Settings};
 use crate::staging::stage_all;
 
@@ -123,15 +123,9 @@ impl Subcommand for ClusterSet {
         self.refuse_stale(&map)?;
         check(&after, &map)?;
         if let Some(zones) = &self.no_primaries_in {
-            if before.no_primary_zones.is_none() {
-                let error = "--no-primaries-in needs release 0.4 on every node; nothing was changed";
-                return Err(bad_setting(error)
-                    .with_hint("upgrade the nodes, then run `dynamo-ctl upgrade finish`")
-                    .into());
-            }
             after.no_primary_zones = Some(zones.iter().cloned().collect());
         }
-        after.background = self.background.applied_to(before.background, &members)?;
+        after.background = self.background.applied_to(before.background)?;
         let n = map.quorum.n();
         let mut change = SettingsChange {
             dry_run: self.dry_run,
@@ -248,7 +242,6 @@ fn replicas_flag(local_quorums: bool) -> &'static str {
 
 /// Checks that replicas per zone can be turned on or off.
 fn check_switch(members: &Members, replicas: u8, local_quorums: bool) -> Result<(), Problem> {
-    require_local_quorums(members)?;
     let n = members.view.quorum.n();
     let flag = replicas_flag(local_quorums);
     let effect = format!("{flag} turns replicas per zone {}", if local_quorums { "on" } else { "off" });
@@ -314,16 +307,7 @@ mod tests {
     use crate::tests::fake::FakeCluster;
 
     #[tokio::test]
-    async fn background_settings_are_refused_until_the_upgrade_is_finished() {
-        let cluster = FakeCluster::new();
-        cluster.with(|fake| fake.view.protocol = dynamo_types::wire::Protocol::numbered(2));
-        let refused = cluster.run("cluster set --w 3 --latency-objective 50ms").await;
-        assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
-        assert!(cluster.with(|fake| fake.commands.is_empty()));
-    }
-
-    #[tokio::test]
-    async fn a_replication_factor_is_staged_alone_and_only_after_the_upgrade() {
+    async fn a_replication_factor_is_staged_alone() {
         let cluster = FakeCluster::new();
         for (line, reason) in [
             ("cluster set --replicas 2 --strict", "cannot be combined"),
@@ -343,12 +327,6 @@ mod tests {
         assert_eq!(cluster.run("node list -o json").await.json()["staged"], 1);
         assert!(cluster.run("plan clear").await.out.contains("replication factor 5"));
         assert_eq!(cluster.run("plan show").await.code, 4);
-
-        cluster.with(|fake| fake.view.protocol = dynamo_types::wire::Protocol::numbered(2));
-        for line in ["cluster set --replicas 5", "cluster set --replicas 5 --dry-run"] {
-            let refused = cluster.run(line).await;
-            assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
-        }
     }
 
     #[tokio::test]

@@ -49,7 +49,6 @@ struct ClusterMetadata {
     partitions: u32,
     /// A rate of 0 bytes per second means unlimited.
     transfer_limits: TransferLimits,
-    /// Null until the upgrade to protocol 3 is finished.
     background: Option<BackgroundSettings>,
     buckets: Vec<BucketSettings>,
     /// Revoked certificates.

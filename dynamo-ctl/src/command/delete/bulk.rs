@@ -130,11 +130,6 @@ impl Delete {
         let examples: Vec<_> = keys.iter().take(EXAMPLES_MAX).map(|key| self.shown(key)).collect();
         let more = if keys.len() > EXAMPLES_MAX { ", ..." } else { "" };
         app.output.note(&format!("{selected} selected: {}{more}", examples.join(", ")));
-        if bucket.conflict_policy == ConflictPolicy::Lww
-            && !Members::find(app).await?.supports(Feature::Consensus)
-        {
-            app.output.note("until all nodes run release 0.3, a concurrent write to this last-writer-wins bucket may be deleted too");
-        }
         if !self.dry_run {
             announce(&mut app.output, &map.name, &format!("delete {selected} from bucket {}", bucket.name));
             // Keys that are named need no confirmation, however `xargs` groups them.

@@ -50,8 +50,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// anything that could not be read; in that case the exit status is 3. It is also 3, and the export counts as
 /// incomplete, if too few members respond to confirm the list of all buckets.
 ///
-/// A counter is exported as its number. A set has `members` and a map has `fields` instead of a value; `import`
-/// of release 0.2 fails those lines.
+/// A counter is exported as its number. A set has `members` and a map has `fields` instead of a value.
 ///
 /// --format redis writes commands for `redis-cli --pipe` instead. Without --bucket it exports every database of
 /// the Redis port. A key with siblings is left out, and the exit status is then 3. See dynamo-migration(7).
@@ -155,8 +154,7 @@ impl Subcommand for Export {
         if let Some(client) = source.client()
             && (is_all || client.map().bucket_named(&self.place.bucket).is_none())
         {
-            unconfirmed =
-                bucket_list::confirm(&Members::find(app).await?, client).await.err().or(unconfirmed);
+            unconfirmed = bucket_list::confirm(client).await.err().or(unconfirmed);
         }
         let map = source.map();
         let buckets = self.buckets(app, &map, databases.as_deref());

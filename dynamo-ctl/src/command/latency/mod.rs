@@ -124,7 +124,7 @@ impl Subcommand for Latency {
     }
 }
 
-/// A node of an older release is judged by its samples.
+/// A node that has stopped responding is judged by the samples that it sent.
 async fn verdicts(members: &Members, histories: &[(NodeView, Vec<Sample>)], since: Duration) -> Verdicts {
     let query = Query::Service { seconds: since.as_secs().try_into().unwrap_or(u32::MAX) };
     let asked = histories.iter().map(|(node, _)| members.observer().fetch(node.address, &query));

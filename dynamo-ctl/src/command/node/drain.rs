@@ -68,7 +68,7 @@ impl Subcommand for NodeDrain {
         let (nodes, mut statuses) = responding(app, &members, &target).await?;
         if !self.undo {
             for (node, status) in nodes.iter().zip(&statuses) {
-                if let Ok(Some(error)) = start_failure(&members, node, status).await {
+                if let Ok(Some(error)) = start_failure(&members, node).await {
                     app.output.note(&format!("{} would not start again: {error}", status.whoami.name));
                 }
             }
@@ -307,19 +307,10 @@ async fn wait(
     app.if_interrupted = None;
 }
 
-/// Why the node could not start with the files that it has now. An older release knows only of failed reloads.
-pub(super) async fn start_failure(
-    members: &Members,
-    node: &NodeView,
-    status: &NodeReport,
-) -> Result<Option<String>, ClientError> {
-    if status.whoami.speaks.supports(Feature::Checkups) {
-        let StartCheck { error, hint, .. } =
-            members.observer().fetch(node.address, &Query::StartCheck).await?;
-        return Ok(error.into_iter().chain(hint).reduce(|error, hint| format!("{error}; {hint}")));
-    }
-    let failing = status.failing.iter().find(|failing| failing.prevents_start);
-    Ok(failing.map(|failing| &failing.error).or(status.reload_error.as_ref()).cloned())
+/// Why the node could not start with the files that it has now.
+pub(super) async fn start_failure(members: &Members, node: &NodeView) -> Result<Option<String>, ClientError> {
+    let StartCheck { error, hint, .. } = members.observer().fetch(node.address, &Query::StartCheck).await?;
+    Ok(error.into_iter().chain(hint).reduce(|error, hint| format!("{error}; {hint}")))
 }
 
 fn is_drained(status: &NodeReport) -> bool {

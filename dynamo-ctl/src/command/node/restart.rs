@@ -263,7 +263,7 @@ async fn check(
         let unchecked =
             |error| refused(format!("cannot check that {} would start again: {error}", member.name));
         if contains(rest, member)
-            && let Some(error) = start_failure(&members, member, &status).await.map_err(unchecked)?
+            && let Some(error) = start_failure(&members, member).await.map_err(unchecked)?
         {
             return Err(refused(format!("{} would not start again: {error}", member.name)).into());
         }

@@ -70,7 +70,7 @@ pub(super) async fn begin(
         line.form = line.task.as_ref().map(|task| TaskForm::new(task, &map));
         if kind == TaskKind::Verify && matches!(line.outcome, Outcome::Done | Outcome::Incomplete) {
             match integrity::fetch(&observer, node).await {
-                Ok(integrity) => line.integrity = integrity,
+                Ok(integrity) => line.integrity = Some(integrity),
                 Err(_) => line.outcome = Outcome::Silent,
             }
         }

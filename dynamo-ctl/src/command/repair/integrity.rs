@@ -7,15 +7,9 @@ use crate::app::consent::announce;
 use crate::command::repair::scope::ScopeArgs;
 use crate::prelude::*;
 
-/// `None` if the node's release does not report it.
-pub(super) async fn fetch(observer: &Observer, node: &NodeView) -> Result<Option<StoreIntegrity>, Problem> {
-    let is_supported =
-        node.program.as_ref().is_some_and(|program| program.speaks.supports(Feature::StoreIntegrity));
-    match observer.fetch::<NodeReport>(node.address, &Query::Node).await {
-        Ok(report) => Ok(Some(report.integrity)),
-        Err(_) if !is_supported => Ok(None),
-        Err(error) => Err(node_error(&node.name, error)),
-    }
+pub(super) async fn fetch(observer: &Observer, node: &NodeView) -> Result<StoreIntegrity, Problem> {
+    let report = observer.fetch::<NodeReport>(node.address, &Query::Node).await;
+    report.map(|report| report.integrity).map_err(|error| node_error(&node.name, error))
 }
 
 /// Acknowledges the loss of each selected node that reports one. Nothing changes unless all respond.
@@ -23,7 +17,7 @@ pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool)
     let members = Members::find(app).await?;
     let mut affected = Vec::new();
     for node in scope.find(&members, &members.map().await?, None).await?.nodes {
-        if fetch(members.observer(), &node).await?.is_some_and(|integrity| integrity.loss.is_some()) {
+        if fetch(members.observer(), &node).await?.loss.is_some() {
             affected.push(node);
         }
     }

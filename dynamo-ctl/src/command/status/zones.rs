@@ -85,7 +85,7 @@ mod tests {
 
     use super::*;
 
-    /// One node of an older release in each zone. The last is down if there are several.
+    /// One node in each zone, without measurements of its links. The last is down if there are several.
     fn topology(zones: u64) -> Topology {
         let names: Vec<Name> = (1..=zones).map(|zone| format!("z{zone}").parse().unwrap()).collect();
         let down = OtherSample {

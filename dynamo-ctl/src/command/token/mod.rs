@@ -83,14 +83,6 @@ impl Subcommand for TokenIssue {
         let name = &self.token;
         let dry_run = self.dry_run;
         let rate = self.rate.filter(|rate| rate.0.is_some());
-        if rate.is_some() {
-            rate::require_support(&members)?;
-        }
-        // An older node would let the token flush.
-        if self.no_flush {
-            members
-                .require(Feature::FlushRestriction, "--no-flush requires release 0.4; nothing was changed")?;
-        }
         self.prepare_buckets(app, &members).await?;
         let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
         let line = if dry_run {

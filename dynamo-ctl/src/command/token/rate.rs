@@ -43,7 +43,6 @@ impl Subcommand for TokenSet {
         let members = Members::find(app).await?;
         let name = &self.token;
         let dry_run = self.dry_run;
-        require_support(&members)?;
         super::require_token(&members, name).await?;
         if !dry_run {
             self.rate.apply(app, &members, name).await?;
@@ -90,8 +89,4 @@ impl Rate {
             .await
             .map(drop)
     }
-}
-
-pub(super) fn require_support(members: &Members) -> Result<(), Problem> {
-    members.require(Feature::ControlRequests, "rate limits require release 0.3; nothing was changed")
 }

@@ -73,8 +73,6 @@ fn one_node_grows_to_three_and_five_replicas_and_back() {
         joining.iter().for_each(|&node| fixture.add_node(node));
         let joins: Vec<Change> = joining.into_iter().map(join).collect();
         stage(&mut fixture, &joins, n).unwrap();
-        let expected = format!("to {n}, with R={0} and W={0}", n / 2 + 1);
-        assert!(fixture.plan(1).warnings[0].ends_with(&expected), "{:?}", fixture.plan(1).warnings);
         let operation = commit(&mut fixture);
         assert_eq!(fixture.wait(1, operation), OperationState::Done);
         assert_copies(&mut fixture, nodes, n);

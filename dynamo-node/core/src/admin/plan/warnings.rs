@@ -43,20 +43,15 @@ pub(super) fn warnings(
     whole.chain(joiners).chain(replacements).chain(zones).chain(unknown_sizes(input, movement)).collect()
 }
 
-/// Reports a change of N as a warning, because older tools have no other way to show it.
+/// Reports a plan that undoes an unfinished change of N.
 fn resize(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
-    let before = input.quorum;
-    let after = draft.quorum;
-    if before.n() != after.n() {
-        let from = before.n();
-        let to = after.n();
-        let r = after.r();
-        let w = after.w();
-        return Some(format!("the replication factor changes from {from} to {to}, with R={r} and W={w}"));
+    let n = draft.quorum.n();
+    if n != input.quorum.n() {
+        return None;
     }
     let resized = input.ring.lists().iter().filter(|list| draft.resizes(list)).count();
     (resized > 0 && input.moving.is_none())
-        .then(|| format!("{resized} partitions return to replication factor {}", after.n()))
+        .then(|| format!("{resized} partitions return to replication factor {n}"))
 }
 
 fn few_replicas(draft: &Draft<'_>) -> Option<String> {
