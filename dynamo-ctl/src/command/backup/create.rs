@@ -11,11 +11,11 @@ use futures_util::{StreamExt, stream};
 use tokio::sync::Semaphore;
 
 use super::announce::announce;
-use super::compat::bucket_config;
 use super::copier::{Copied, Copier, Task};
 use super::differences::cluster_defaults;
-use super::folder::{BackupDir, FORMAT, FORMAT_WITH_COLLECTIONS, Manifest, Roots, SavedBucket, Scope};
+use super::folder::{BackupDir, FORMAT, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
+use super::manifest_settings::bucket_config;
 use super::source::{RETRY_INTERVAL, Source};
 use super::storage::Locking;
 use super::volatile;
@@ -233,13 +233,10 @@ fn tasks<'a>(manifest: &Manifest, map: &ClusterMap, slices: &[&'a [PartitionId]]
 fn append(manifest: &mut Manifest, mut copied: Copied) {
     for bucket in &mut manifest.buckets {
         if let Some((slice, added_bytes)) = copied.slices.remove(&bucket.id) {
-            if slice.has_collections {
-                manifest.format = FORMAT_WITH_COLLECTIONS;
-            }
             bucket.slices.push(slice);
             manifest.added_bytes += added_bytes;
         } else {
-            // An older release, which goes bucket by bucket, saved this slice under other roots.
+            // Roots describe a slice only if all its buckets were read together.
             copied.roots.clear();
             copied.digests = None;
         }

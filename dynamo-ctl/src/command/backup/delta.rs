@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use dynamo_types::token::{Token, leaf_of};
 use dynamo_types::wire::client::Got;
-use dynamo_types::wire::types::DataType;
 use serde::Deserialize;
 
 use super::folder::{BackupDir, LayerWriter, Slice};
@@ -73,7 +72,7 @@ impl Delta {
             return Ok(());
         }
         let layers = base.layers.iter().map(|layer| dir.recheck(layer)).collect::<Result<_, _>>()?;
-        let mut slice = Slice { layers, has_collections: base.has_collections && skips, ..*base };
+        let mut slice = Slice { layers, ..*base };
         let mut known = BTreeMap::new();
         let mut expired = LeafSet::new();
         if !is_same {
@@ -119,7 +118,6 @@ impl Delta {
         }
         let expiries = got.siblings.iter().filter_map(|sibling| sibling.expires_ms);
         self.slice.expires_ms = expiries.chain(self.slice.expires_ms).min();
-        self.slice.has_collections |= DataType::of(got).is_some_and(DataType::is_collection);
         self.slice.keys += 1;
         Ok(line.len() as u64)
     }

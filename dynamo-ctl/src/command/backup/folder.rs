@@ -12,9 +12,7 @@
 //! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
 //! manifest refers to another.
 //!
-//! Releases before 0.5 ignore `follows` and `is_unconfirmed`, those before 0.4 also `digests`,
-//! and those before 0.3 also `roots`, `expires_ms` and `checksum`. They write manifests
-//! without them. Releases before 0.3 cannot restore a set or a map, so a manifest that may have one has format 2, which they refuse.
+//! Old manifests lack the fields that have a default.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs::File;
@@ -27,15 +25,15 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::Deserialize;
 
-use super::compat;
+use super::manifest_settings::{read_bucket, write_bucket, write_cluster};
 use super::storage::{self, Locking, Staged, Storage, failed_request};
 use crate::dump::sibling::InputBytes;
 use crate::prelude::*;
 
 const UNFINISHED: &str = "unfinished.json";
 
-pub(super) const FORMAT: u32 = 1;
-pub(super) const FORMAT_WITH_COLLECTIONS: u32 = 2;
+/// Format 1 is the same, but has no sets or maps.
+pub(super) const FORMAT: u32 = 2;
 
 /// A key and its line in a layer.
 pub(super) type KeyLine = (Key, Vec<u8>);
@@ -54,7 +52,7 @@ pub(super) struct Manifest {
     pub(super) ended_ms: u64,
     /// Total size of the layers that this backup wrote.
     pub(super) added_bytes: u64,
-    #[serde(serialize_with = "compat::write_cluster")]
+    #[serde(serialize_with = "write_cluster")]
     pub(super) settings: ClusterConfig,
     pub(super) buckets: Vec<SavedBucket>,
     #[serde(default)]
@@ -86,7 +84,7 @@ pub(super) struct Scope {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct SavedBucket {
     pub(super) id: String,
-    #[serde(flatten, serialize_with = "compat::write_bucket", deserialize_with = "compat::read_bucket")]
+    #[serde(flatten, serialize_with = "write_bucket", deserialize_with = "read_bucket")]
     pub(super) settings: BucketConfig,
     pub(super) slices: Vec<Slice>,
 }
@@ -99,9 +97,6 @@ pub(super) struct Slice {
     /// No saved value expires before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) expires_ms: Option<u64>,
-    /// Whether the slice may contain a set or a map.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) has_collections: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -431,7 +426,10 @@ fn parse_manifest(path: &Path, text: &str) -> Result<Manifest, Problem> {
         lines.next().filter(|first| lines.next() == Some(&format!("\"{}\"", blake3::hash(first.as_bytes()))));
     let value: serde_json::Value =
         serde_json::from_str(whole.ok_or_else(|| corrupt(path, "checksum mismatch"))?).unwrap_or_default();
-    if ![FORMAT, FORMAT_WITH_COLLECTIONS].iter().any(|format| value.get("format") == Some(&(*format).into()))
+    if !value
+        .get("format")
+        .and_then(serde_json::Value::as_u64)
+        .is_some_and(|format| (1..=FORMAT.into()).contains(&format))
     {
         return Err(Problem::refused(format!("{} was written by a newer dynamo-ctl", path.display())));
     }

@@ -1,7 +1,6 @@
 //! The `backup` commands and `restore`. `folder` describes the format.
 
 mod announce;
-mod compat;
 mod copier;
 mod create;
 mod dates;
@@ -13,6 +12,7 @@ pub mod fuzz;
 mod inspect;
 mod leaves;
 mod loader;
+mod manifest_settings;
 mod prune;
 pub(super) mod restore;
 mod retention;

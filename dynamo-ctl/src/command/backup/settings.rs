@@ -13,9 +13,9 @@ use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::options::Quota;
 use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 
-use super::compat::bucket_config;
 use super::differences::{Guarantee, bucket_flags};
 use super::folder::SavedBucket;
+use super::manifest_settings::bucket_config;
 use super::value_limit::ValueLimit;
 use crate::dump::sibling::ImportSibling;
 use crate::prelude::*;

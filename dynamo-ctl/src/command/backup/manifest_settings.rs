@@ -1,10 +1,21 @@
-//! The settings in a manifest, which stores them as releases 0.2 and 0.3 divided them.
+//! Converts between the settings of a cluster and their stored form, which is the same in the manifests of all releases.
 
-use dynamo_types::compat::settings::{BucketOptions, ClusterSettings};
+use dynamo_types::compat::settings::BucketOptions;
+use dynamo_types::level::Durability;
 use dynamo_types::map::Bucket;
 use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 use dynamo_types::wire::types::CollectionLimits;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+#[derive(Serialize)]
+struct StoredCluster {
+    r: u8,
+    w: u8,
+    strict: bool,
+    durability: Durability,
+    value_bytes_max: u64,
+    siblings_max: u32,
+}
 
 #[derive(Serialize, Deserialize)]
 struct StoredBucket {
@@ -35,7 +46,7 @@ pub(super) fn read_bucket<'de, D: Deserializer<'de>>(from: D) -> Result<BucketCo
 
 pub(super) fn write_cluster<S: Serializer>(config: &ClusterConfig, to: S) -> Result<S::Ok, S::Error> {
     let ClusterConfig { r, w, strict, durability, value_bytes_max, siblings_max, .. } = *config;
-    ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max }.serialize(to)
+    StoredCluster { r, w, strict, durability, value_bytes_max, siblings_max }.serialize(to)
 }
 
 /// Completes an entry of the routing map, which may be newer than the report of the bucket.
