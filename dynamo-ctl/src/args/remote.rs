@@ -24,8 +24,7 @@ pub(crate) fn refuse(matches: &ArgMatches) -> Result<(), Problem> {
     for id in matches.ids() {
         for path in matches.try_get_many::<PathBuf>(id.as_str()).ok().flatten().into_iter().flatten() {
             let text = path.to_string_lossy();
-            // Before 0.4, such a URL created a local directory. Its owner has to learn that.
-            if id.as_str() == BACKUP_DIRECTORY && text.starts_with(S3_SCHEME) && !path.exists() {
+            if id.as_str() == BACKUP_DIRECTORY && text.starts_with(S3_SCHEME) {
                 continue;
             }
             if id.as_str() == IMPORT_SOURCE && is_redis_url(&text) {
@@ -34,20 +33,8 @@ pub(crate) fn refuse(matches: &ArgMatches) -> Result<(), Problem> {
             let Some(start) = remote_start(&text, id.as_str() == BACKUP_DIRECTORY) else { continue };
             // The rest may contain a password.
             let start = preview(start.as_bytes(), 80);
-            if text.starts_with(S3_SCHEME) && path.exists() {
-                return Err(Problem::usage(
-                    "a local directory has the name of this S3 URL; nothing was changed",
-                )
-                .because("what was written to it is on this machine only")
-                .with_hint(
-                    "rename the directory `s3:` to use S3, or start the name with ./ to use the directory",
-                ));
-            }
-            let cause = if path.exists() {
-                "a local path of that name exists: what was written to it is on this machine only"
-            } else {
-                "dynamo-ctl reads and writes only local or mounted file systems, and backups at s3:// URLs"
-            };
+            let cause =
+                "dynamo-ctl reads and writes only local or mounted file systems, and backups at s3:// URLs";
             let error =
                 format!("remote locations such as `{start}...` are not supported; nothing was changed");
             return Err(Problem::usage(error).because(cause).with_hint(

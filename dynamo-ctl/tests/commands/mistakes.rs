@@ -75,7 +75,6 @@ fn remote_paths_are_refused() {
     }
     assert!(!lab.path().join("s3:").exists());
     run(&lab, &["backup create ./s3://made-up.invalid", "export --to cart:42.jsonl"]);
-    assert!(ctl(&lab, 2, "backup verify s3://made-up.invalid").stderr.contains("on this machine only"));
 }
 
 #[test]

@@ -131,8 +131,6 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
             ctl(&lab, 0, &format!("conflict resolve r{number} {example} && dynamo-ctl get r{number}"));
         assert_eq!(merged.text(), r#"["jam","milk","milk","tea"]"#, "{example}");
     }
-    ctl(&lab, 0, "put text eggs && dynamo-ctl put text '[1]'");
-    ctl(&lab, 9, r#"conflict resolve text --with "jq -cjs 'map(.json // []) | add | unique'""#);
 }
 
 #[test]

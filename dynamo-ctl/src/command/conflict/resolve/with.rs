@@ -24,9 +24,6 @@ struct SiblingInput<'a> {
     sibling: SiblingForm,
 }
 
-/// The example of releases before 0.6, which scripts have copied. It takes any sibling without `json` for a tombstone.
-const LOSSY_EXAMPLE: &str = "map(.json // [])";
-
 /// Runs the merge command and returns its output. Fails if the command fails or prints nothing.
 pub(super) async fn run(
     command: &str,
@@ -34,14 +31,6 @@ pub(super) async fn run(
     got: &Got,
     map: &ClusterMap,
 ) -> Result<Value, Problem> {
-    let is_opaque = |sibling: &Sibling| sibling.value.is_some() && json_of(sibling).is_none();
-    if command.contains(LOSSY_EXAMPLE)
-        && let Some(index) = got.siblings.iter().position(is_opaque)
-    {
-        return Err(failed(&format!("would discard sibling {}", index + 1))
-            .because("its `json` is null, and `.json // []` takes that for an empty array")
-            .with_hint("read `.value` in the command, or use --union, --keep or --edit"));
-    }
     let payload = encode_input(target, got, map)
         .map_err(|error| failed("input could not be encoded").because(error.to_string()))?;
     let mut child =
