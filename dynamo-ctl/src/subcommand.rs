@@ -6,7 +6,7 @@ use clap::{ArgMatches, Args, Command};
 
 use crate::app::App;
 use crate::exit::{self, Exit, Exits};
-use crate::output::{Heading, Item};
+use crate::output::Item;
 use crate::problem::Stop;
 
 /// A subcommand. The type's fields are its arguments, and their doc comments are its help.
@@ -41,7 +41,7 @@ pub(crate) trait Subcommand: Args + 'static {
 }
 
 /// The headings of a row type: [`Item::headings`].
-pub(crate) type Headings = fn(bool) -> Vec<Heading>;
+pub(crate) type Headings = fn(bool) -> Vec<&'static str>;
 
 /// A subcommand's effect on the cluster.
 #[derive(Debug, Clone, Copy)]

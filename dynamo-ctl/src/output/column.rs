@@ -4,23 +4,9 @@ use std::fmt::Display;
 
 use crate::text::becomes;
 
-/// The names that select a column in `--columns` and `--sort-by`.
-#[derive(Debug, Clone, Copy)]
-pub struct Heading {
-    pub(super) text: &'static str,
-    /// The heading in earlier releases. It is accepted, but never printed.
-    pub(super) former: Option<&'static str>,
-}
-
-impl Heading {
-    pub(super) const fn new(text: &'static str) -> Self {
-        Self { text, former: None }
-    }
-}
-
 /// A column of a table whose rows are of type `T`: its heading, and how a row fills it.
 pub struct Column<T> {
-    pub(super) heading: Heading,
+    pub(super) heading: &'static str,
     pub(super) cell: fn(&T) -> Cell,
     /// `None` if the column is in both the narrow and the wide table.
     is_wide: Option<bool>,
@@ -29,26 +15,17 @@ pub struct Column<T> {
 impl<T> Column<T> {
     /// A column of both `-o table` and `-o wide`.
     pub const fn new(heading: &'static str, cell: fn(&T) -> Cell) -> Self {
-        Self { heading: Heading::new(heading), cell, is_wide: None }
+        Self { heading, cell, is_wide: None }
     }
 
     /// A column of `-o wide` only.
     pub const fn wide(heading: &'static str, cell: fn(&T) -> Cell) -> Self {
-        Self { heading: Heading::new(heading), cell, is_wide: Some(true) }
+        Self { heading, cell, is_wide: Some(true) }
     }
 
     /// A column of `-o table` only: the short form of a wide one.
     pub const fn narrow(heading: &'static str, cell: fn(&T) -> Cell) -> Self {
-        Self { heading: Heading::new(heading), cell, is_wide: Some(false) }
-    }
-
-    /// Keeps a released heading working in `--columns` and `--sort-by` after a rename.
-    ///
-    /// Start the chain with `Column::<Self>::new`: the row type is not inferred through a method call.
-    #[must_use]
-    pub const fn formerly(mut self, heading: &'static str) -> Self {
-        self.heading.former = Some(heading);
-        self
+        Self { heading, cell, is_wide: Some(false) }
     }
 
     pub(super) fn is_shown(&self, wide: bool) -> bool {

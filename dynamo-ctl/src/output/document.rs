@@ -7,7 +7,7 @@ use std::io;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::column::{Cell, Column, Heading};
+use super::column::{Cell, Column};
 
 /// One row of a table. Its serialized fields are the machine output.
 pub trait Item: Serialize + Sized + 'static {
@@ -26,7 +26,7 @@ pub trait Item: Serialize + Sized + 'static {
     }
 
     /// The headings of the narrow or the wide table.
-    fn headings(wide: bool) -> Vec<Heading> {
+    fn headings(wide: bool) -> Vec<&'static str> {
         Self::COLUMNS.iter().filter(|column| column.is_shown(wide)).map(|column| column.heading).collect()
     }
 
@@ -99,7 +99,7 @@ pub(super) trait Rows {
     fn kind(&self) -> &'static str;
     fn count(&self) -> usize;
     fn optional(&self) -> &'static [&'static str];
-    fn headings(&self, wide: bool) -> Vec<Heading>;
+    fn headings(&self, wide: bool) -> Vec<&'static str>;
     fn cells(&self, row: usize, wide: bool) -> Vec<Cell>;
     fn fields(&self, row: usize) -> io::Result<Map<String, Value>>;
     fn name(&self, row: usize) -> String;
@@ -118,7 +118,7 @@ impl<T: Item> Rows for Vec<T> {
         self.len()
     }
 
-    fn headings(&self, wide: bool) -> Vec<Heading> {
+    fn headings(&self, wide: bool) -> Vec<&'static str> {
         T::headings(wide)
     }
 

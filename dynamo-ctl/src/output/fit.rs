@@ -112,7 +112,7 @@ fn excess(items: &dyn Rows, width_max: usize) -> Vec<&'static str> {
         return Vec::new();
     }
     let mut columns: Vec<_> =
-        items.headings(false).iter().map(|heading| (heading.text, heading.text.width())).collect();
+        items.headings(false).into_iter().map(|heading| (heading, heading.width())).collect();
     for row in 0..items.count() {
         for ((_, width), cell) in columns.iter_mut().zip(items.cells(row, false)) {
             *width = safe(&cell.text).width().max(*width);

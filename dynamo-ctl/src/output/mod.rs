@@ -17,7 +17,7 @@ mod stream;
 mod table;
 
 pub use colour::Colour;
-pub use column::{Cell, Column, Heading, Tone, cell, or_dash, or_unknown};
+pub use column::{Cell, Column, Tone, cell, or_dash, or_unknown};
 pub use document::{Document, Item, NoItem};
 pub(crate) use fit::fitted;
 pub use format::Format;

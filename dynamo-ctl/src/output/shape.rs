@@ -1,6 +1,6 @@
 //! `--columns`, `--sort-by` and `--no-headers`.
 //!
-//! A table column is selected by its heading, its former heading or its JSON field; CSV and JSON only by
+//! A table column is selected by its heading or its JSON field; CSV and JSON only by
 //! field. Matching ignores case, and treats spaces, dashes and underscores alike.
 
 use std::cmp::Ordering;
@@ -12,7 +12,6 @@ use dynamo_client::suggest::near_text;
 use dynamo_types::quantity;
 use serde_json::{Map, Value};
 
-use super::column::Heading;
 use super::document::Rows;
 use super::format::Format;
 use crate::problem::Problem;
@@ -77,7 +76,7 @@ enum SortKey {
 
 impl Shape {
     /// Checks that every selected column is a table heading or a field of the machine output.
-    pub fn check(&self, headings: &[Heading], fields: &[String], format: Format) -> Result<(), Problem> {
+    pub fn check(&self, headings: &[&str], fields: &[String], format: Format) -> Result<(), Problem> {
         let fields = fields.iter().cloned().collect();
         let shown = if format.is_table() { headings } else { &[] };
         for name in &self.columns {
@@ -88,7 +87,7 @@ impl Shape {
     }
 
     /// Resolves `--columns` against the wide table's headings and the rows' fields.
-    pub(super) fn columns(&self, headings: &[Heading], fields: &Fields) -> io::Result<Vec<Selector>> {
+    pub(super) fn columns(&self, headings: &[&str], fields: &Fields) -> io::Result<Vec<Selector>> {
         let of = |name: &String| column(name, headings, &fields.names);
         self.columns.iter().map(of).collect::<Result<_, _>>().map_err(Problem::into_io)
     }
@@ -181,15 +180,11 @@ fn cell_sort_key(text: &str) -> SortKey {
         .map_or_else(|_| SortKey::Text(text.to_owned()), |bytes| SortKey::Number(bytes as f64))
 }
 
-fn column(name: &str, headings: &[Heading], fields: &BTreeSet<String>) -> Result<Selector, Problem> {
-    let is_named = |heading: &Heading| {
-        is_same(name, heading.text) || heading.former.is_some_and(|former| is_same(name, former))
-    };
-    let heading = headings.iter().position(is_named);
+fn column(name: &str, headings: &[&str], fields: &BTreeSet<String>) -> Result<Selector, Problem> {
+    let heading = headings.iter().position(|heading| is_same(name, heading));
     let field = || fields.iter().find(|field| is_same(name, field)).cloned();
     heading.map(Selector::Cell).or_else(|| field().map(Selector::Field)).ok_or_else(|| {
-        let known =
-            headings.iter().filter(|heading| !heading.text.is_empty()).map(|heading| heading.text.to_owned());
+        let known = headings.iter().filter(|heading| !heading.is_empty()).map(|&heading| heading.to_owned());
         let known: Vec<String> = known.chain(fields.iter().cloned()).collect();
         unknown(name, &known)
     })
@@ -271,7 +266,7 @@ mod tests {
         let crate::problem::Stop::Problem(problem) = stop else { panic!("{stop:?}") };
         assert_eq!((problem.exit.code(), problem.hint.as_deref()), (2, Some("did you mean hints?")));
         let far = Shape { columns: vec!["zzzzzz".into()], ..Shape::default() };
-        let stop = crate::problem::Stop::from(far.columns(&[Heading::new("NODE")], &fields).unwrap_err());
+        let stop = crate::problem::Stop::from(far.columns(&["NODE"], &fields).unwrap_err());
         let crate::problem::Stop::Problem(problem) = stop else { panic!("{stop:?}") };
         assert_eq!(problem.hint.as_deref(), Some("available columns: hints, name, node"));
     }

@@ -7,7 +7,7 @@ use comfy_table::{Color, ContentArrangement, Table};
 use dynamo_cli::order::natural;
 use serde_json::{Map, Value};
 
-use super::column::{Cell, Heading, Tone, cell};
+use super::column::{Cell, Tone, cell};
 use super::document::{Erased, Item, Rows};
 use super::fit::Fit;
 use super::frame::terminal_columns;
@@ -78,8 +78,8 @@ pub(super) fn rows(
     let order = with_natural_nodes(items, shape, shape.order(items)?);
     if shape.columns.is_empty() {
         let all = items.headings(wide);
-        let is_shown = |heading: &&Heading| !hidden.contains(&heading.text);
-        let headings = all.iter().filter(is_shown).map(|heading| heading.text.to_owned()).collect();
+        let is_shown = |heading: &&str| !hidden.contains(heading);
+        let headings = all.iter().copied().filter(is_shown).map(str::to_owned).collect();
         let rows = order.iter().map(|row| {
             let cells = all.iter().zip(items.cells(*row, wide));
             cells.filter(|(heading, _)| is_shown(heading)).map(|(_, cell)| cell).collect()
@@ -92,7 +92,7 @@ pub(super) fn rows(
     fields.iter().for_each(|row| known.note(row));
     let columns = shape.columns(&all, &known)?;
     let heading = |column: &Selector| match column {
-        Selector::Cell(number) => all.get(*number).map_or("", |heading| heading.text).to_owned(),
+        Selector::Cell(number) => all.get(*number).copied().unwrap_or_default().to_owned(),
         Selector::Field(field) => field.to_uppercase().replace('_', " "),
     };
     let rows = order.iter().zip(&fields).map(|(row, fields)| {
@@ -106,7 +106,7 @@ pub(super) fn rows(
 fn with_natural_nodes(items: &dyn Rows, shape: &Shape, order: Vec<usize>) -> Vec<usize> {
     let by = shape.sort_by.as_deref().unwrap_or("node");
     let is_by_node = ["node", "name"].contains(&by.trim_start_matches('-').to_lowercase().as_str());
-    let is_node = |heading: &Heading| ["NODE", "OWNER", "OBSERVER"].contains(&heading.text);
+    let is_node = |heading: &&str| ["NODE", "OWNER", "OBSERVER"].contains(heading);
     if !is_by_node {
         return order;
     }

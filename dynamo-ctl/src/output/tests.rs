@@ -61,7 +61,7 @@ impl Item for Fruit {
     const KIND: &str = "fruit";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NAME", |row| cell(row.name).good()),
-        Column::<Self>::new("WEIGHT", |row| cell(format!("{}g", row.weight_grams))).formerly("HOW HEAVY"),
+        Column::new("WEIGHT", |row| cell(format!("{}g", row.weight_grams))),
         Column::wide("COLOURS", |row| cell(row.colours.join(" "))),
     ];
 
@@ -266,18 +266,6 @@ fn columns_are_chosen_ordered_and_named_by_heading_or_field() {
     let line = shaped(Format::Jsonl, shape(), None);
     assert!(line.lines().nth(1).unwrap().contains("\"kind\":\"fruit\""), "{line}");
     assert_eq!(shaped(Format::Name, shape(), None), "fig, \"dried\"\napple\n");
-}
-
-#[test]
-fn a_renamed_column_is_selected_and_sorted_by_its_former_heading() {
-    let shape =
-        Shape { columns: vec!["HOW HEAVY".into()], sort_by: Some("-how-heavy".into()), no_headers: false };
-    assert_eq!(shape.check(&Fruit::headings(true), &[], Format::Table), Ok(()));
-    let current =
-        Shape { columns: vec!["weight".into()], sort_by: Some("-weight".into()), no_headers: false };
-    let table = shaped(Format::Table, shape, None);
-    assert_eq!(table.lines().nth(1), Some("WEIGHT"));
-    assert_eq!(table, shaped(Format::Table, current, None));
 }
 
 #[test]

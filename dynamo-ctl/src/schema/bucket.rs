@@ -272,8 +272,7 @@ impl Item for BucketForm {
         Column::new("VALUE MAX", |row| row.setting("value-max")),
         Column::new("TTL", |row| row.setting("ttl")),
         Column::new("SIBLINGS MAX", |row| row.setting("siblings-max")),
-        Column::<Self>::wide("R+W>N", |row| if row.overlaps { cell("yes") } else { cell("no").warning() })
-            .formerly("READS MEET WRITES"),
+        Column::wide("R+W>N", |row| if row.overlaps { cell("yes") } else { cell("no").warning() }),
         Column::wide("ID", |row| cell(&row.id)),
         Column::new("KEYS", |row| or_dash(row.figure(row.keys))),
         Column::new("SIZE", |row| or_dash(row.figure(row.bytes.map(format_bytes)))),

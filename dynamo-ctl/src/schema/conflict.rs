@@ -102,18 +102,16 @@ impl Item for ConflictForm {
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(preview(&row.written, KEY_SHOWN_MAX))),
         Column::new("SIBLINGS", |row| cell(row.siblings)),
-        Column::<Self>::new("AGE", |row| cell(format_duration(row.age_ms))).formerly("FOR"),
+        Column::new("AGE", |row| cell(format_duration(row.age_ms))),
         Column::new("CAUSE", |row| cell(describe_cause(row.cause))),
         Column::new("BYTES", |row| cell(format_bytes(row.value_bytes))),
-        Column::<Self>::new("REPLICAS", |row| {
+        Column::new("REPLICAS", |row| {
             cell(format!("{}/{}", row.nodes.len(), row.owners)).warning_if(row.nodes.len() < row.owners)
-        })
-        .formerly("KNOWN"),
-        Column::<Self>::wide("TOMBSTONES", |row| cell(row.deletions)).formerly("DELETIONS"),
+        }),
+        Column::wide("TOMBSTONES", |row| cell(row.deletions)),
         Column::wide("SINCE", |row| cell(&row.since)),
         Column::wide("NEWEST", |row| cell(&row.newest)),
-        Column::<Self>::wide("IN SYNC", |row| cell(if row.is_agreed { "yes" } else { "no" }))
-            .formerly("AGREED"),
+        Column::wide("IN SYNC", |row| cell(if row.is_agreed { "yes" } else { "no" })),
         Column::wide("NODES", |row| cell(row.nodes.join(","))),
     ];
 

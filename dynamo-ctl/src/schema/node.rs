@@ -101,10 +101,9 @@ impl Item for NodeForm {
         Column::new("IDEAL", |row| cell(row.ideal()).dash_if(!is_member(row.status))),
         Column::new("STORED", |row| or_dash(row.stored_bytes.map(format_bytes))),
         Column::new("STAGED", |row| cell(row.staged.join(", ")).dash_if(row.staged.is_empty())),
-        Column::wide("PRIMARY", |row: &Self| cell(row.first_replicas).dash_if(!is_member(row.status)))
-            .formerly("FIRST"),
+        Column::wide("PRIMARY", |row: &Self| cell(row.first_replicas).dash_if(!is_member(row.status))),
         Column::wide("DISK FREE", |row| or_dash(row.disk_free_bytes.map(format_bytes))),
-        Column::wide("METADATA", |row: &Self| or_dash(row.state_version)).formerly("STATE"),
+        Column::wide("METADATA", |row: &Self| or_dash(row.state_version)),
         Column::wide("BOOT", |row| or_dash(row.boot)),
         Column::wide("ID", |row| cell(&row.id)),
     ];

@@ -159,9 +159,9 @@ impl Item for OperationForm {
         Column::wide("PLAN", |row| cell(&row.plan)),
         Column::wide("ENDED", |row| or_dash(row.ended.as_ref())),
         Column::wide("WAITING", |row| cell(row.waiting)),
-        Column::wide("STREAMING", |row: &Self| cell(row.joint)).formerly("JOINT"),
-        Column::wide("HANDED OFF", |row: &Self| cell(row.handed_over)).formerly("HANDED OVER"),
-        Column::wide("DONE", |row: &Self| cell(row.settled)).formerly("SETTLED"),
+        Column::wide("STREAMING", |row: &Self| cell(row.joint)),
+        Column::wide("HANDED OFF", |row: &Self| cell(row.handed_over)),
+        Column::wide("DONE", |row: &Self| cell(row.settled)),
         Column::wide("STALLED", |row| or_dash(row.stalled.as_ref())),
     ];
 }

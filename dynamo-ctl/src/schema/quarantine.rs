@@ -80,7 +80,7 @@ impl Item for QuarantinedForm {
         Column::new("NODE", |row| cell(&row.node)),
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(&row.name)),
-        Column::new("QUARANTINED", |row: &Self| cell(&row.quarantined)).formerly("SET ASIDE"),
+        Column::new("QUARANTINED", |row: &Self| cell(&row.quarantined)),
         Column::new("BYTES", |row| cell(format_bytes(row.bytes))),
         Column::new("VALUES", |row| cell(&row.preview).bad_if(row.damaged)),
     ];

@@ -313,8 +313,7 @@ impl Item for RepairForm {
             let since = format_duration(row.reaping.waiting_ms);
             let waiting = cell(format!("{rows}, oldest {since}")).warning_if(!row.reaping.held_up.is_empty());
             waiting.dash_if(row.reaping.waiting == 0)
-        })
-        .formerly("REAPING"),
+        }),
         Column::new("QUARANTINED", |row| cell(row.quarantined).warning_if(row.quarantined > 0)),
         Column::wide("ID", |row| cell(&row.id)),
     ];

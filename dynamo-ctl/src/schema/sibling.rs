@@ -112,13 +112,13 @@ impl Item for SiblingForm {
         Column::wide("DOT", |row| cell(row.dot.notation())),
         Column::new("WRITTEN", |row| cell(&row.written)),
         Column::new("BYTES", |row| cell(format_bytes(row.value_bytes as u64)).dash_if(row.deleted)),
-        Column::<Self>::new("FORMAT", |row| cell(&row.shown_as)).formerly("AS"),
+        Column::new("FORMAT", |row| cell(&row.shown_as)),
         Column::narrow("EXPIRES", |row| {
             let left =
                 row.expires_ms.map(|ms| format!("in {}", format_duration(ms.saturating_sub(now_ms()))));
             cell(left.as_deref().unwrap_or("never")).dash_if(row.deleted)
         }),
-        Column::<Self>::new("CONDITIONS", |row| cell(row.how())).formerly("HOW"),
+        Column::new("CONDITIONS", |row| cell(row.how())),
         Column::wide("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),
         Column::wide("EXPIRES", |row| {

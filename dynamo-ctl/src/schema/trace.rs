@@ -292,7 +292,7 @@ impl Item for EventForm {
         Column::new("AT", |row| cell(&row.time)),
         Column::new("", |row| cell(&row.bar).toned(row.tone())),
         Column::new("NODE", |row| cell(&row.node)),
-        Column::<Self>::new("EVENT", |row| cell(row.description()).toned(row.tone())).formerly("WHAT"),
+        Column::new("EVENT", |row| cell(row.description()).toned(row.tone())),
         Column::wide("ID", |row| cell(&row.node_id)),
     ];
 

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn insist_overrides_only_overridable_blockers() {
+    fn force_overrides_only_overridable_blockers() {
         let mut plan = sample().plan;
         let problem = blocked(&plan, false).unwrap();
         assert_eq!((problem.exit.code(), problem.code), (9, "blocked"));

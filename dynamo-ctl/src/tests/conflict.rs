@@ -304,8 +304,7 @@ async fn many_keys_are_resolved_with_a_line_each() {
     assert_eq!(unconfirmed.code, 2, "nobody can be asked: {unconfirmed:?}");
     assert_eq!(values(&written), []);
 
-    let partly =
-        fixture.run("conflict resolve --from {}/keys --from-format jsonl --union --yes -o jsonl").await;
+    let partly = fixture.run("conflict resolve --from {}/keys --format jsonl --union --yes -o jsonl").await;
     assert_eq!(partly.code, 3, "{partly:?}");
     let outcomes: Vec<String> = partly
         .out

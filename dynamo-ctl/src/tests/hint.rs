@@ -53,8 +53,6 @@ async fn hint_list_groups_hints_by_owner() {
     let json = fixture.run("hint list --from node-1 -o json").await.json();
     assert_eq!((&json["hints"], &json["items"][0]["is_older"]), (&2.into(), &false.into()), "{json}");
     assert_eq!(json["items"][0]["keepers"][0]["bytes"], 200, "{json}");
-    let old_heading = fixture.run("hint list --from node-1 --columns STANDING --no-headers").await;
-    assert_eq!(old_heading.out, "down\n", "{old_heading:?}");
     let none = fixture.run("hint list --owner node-2 --from node-1").await;
     assert_eq!(none.code, 0, "{none:?}");
     assert!(none.err.contains("note: no pending hints"), "{none:?}");

@@ -85,7 +85,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 }
 
 #[tokio::test]
-async fn insist_overrides_only_overridable_blockers() {
+async fn force_overrides_only_overridable_blockers() {
     let fixture = FakeCluster::new();
     fixture.run("node leave node-1").await;
     fixture.with(|fake| fake.plan.blockers = sample::plan().blockers);
@@ -96,9 +96,9 @@ async fn insist_overrides_only_overridable_blockers() {
         let last: Blocker = Blocker { may_insist: false, ..fake.plan.blockers[0].clone() };
         fake.plan.blockers.push(last);
     });
-    assert_eq!(fixture.run("plan commit --yes --insist").await.code, 9);
+    assert_eq!(fixture.run("plan commit --yes --force").await.code, 9);
     fixture.with(|fake| fake.plan.blockers.truncate(1));
-    assert_eq!(fixture.run("plan commit --yes --insist").await.code, 0);
+    assert_eq!(fixture.run("plan commit --yes --force").await.code, 0);
     assert!(matches!(
         fixture.with(|fake| fake.commands.pop()),
         Some(Command::Commit(Commit { insist: true, .. }))
@@ -277,10 +277,10 @@ async fn limits_are_shown_and_set() {
     let fixture = FakeCluster::new();
     let limits = fixture.run("transfer limit").await;
     assert_eq!(limits.out, "up to 32.0MiB/s into each node, 4 partitions at once in the cluster\n");
-    let dry = fixture.run("transfer limit --bytes-per-second none --dry-run").await;
+    let dry = fixture.run("transfer limit --rate-bytes none --dry-run").await;
     assert_eq!(dry.out, "would be: no rate limit, 4 partitions at once in the cluster\n");
     assert!(fixture.with(|fake| fake.commands.is_empty()));
-    let set = fixture.run("transfer limit --bytes-per-second 20MiB --partitions 2 -o json").await;
+    let set = fixture.run("transfer limit --rate-bytes 20MiB --partitions 2 -o json").await;
     assert_eq!(set.json()["bytes_per_second"], 20 << 20);
     let wanted = Command::Limit { bytes_per_second: Some(20 << 20), partitions_at_once: Some(2) };
     assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(wanted));

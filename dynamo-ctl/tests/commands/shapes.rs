@@ -258,7 +258,7 @@ fn changes(lab: &Lab, registry: &mut ShapeRegistry) {
     registry.record(lab, "plan diff", 0, &["plan", "diff"]);
     registry.record(lab, "plan propose", 0, &["plan", "propose"]);
     registry.record(lab, "transfer pause", 0, &["transfer", "pause"]);
-    registry.record(lab, "plan commit", 0, &["plan", "commit", "--yes", "--insist"]);
+    registry.record(lab, "plan commit", 0, &["plan", "commit", "--yes", "--force"]);
     let found = codes(lab, "paused");
     assert!(found.contains(&"paused".to_owned()), "{found:?}");
     registry.record(lab, "op list", 0, &["op", "list"]);
@@ -271,7 +271,7 @@ fn changes(lab: &Lab, registry: &mut ShapeRegistry) {
     let waits = "any(.items[]; .name == \"node-4\" and .status == \"waiting\")";
     expect(lab, 0, &["node", "list", "--all", "--until", waits, "--timeout", LONG_TIMEOUT]);
     expect(lab, 0, &["node", "join", "node-4"]);
-    expect(lab, 0, &["plan", "commit", "--yes", "--insist"]);
+    expect(lab, 0, &["plan", "commit", "--yes", "--force"]);
     registry.record(lab, "transfer resume", 0, &["transfer", "resume"]);
     registry.record(lab, "op wait", 0, &["op", "wait", "--timeout", LONG_TIMEOUT, "--progress", "none"]);
     registry.record(lab, "ring diff", 0, &["ring", "diff"]);

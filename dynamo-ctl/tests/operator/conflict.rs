@@ -271,7 +271,7 @@ fn resolves_keys_from_a_pipe() {
     };
     let unconfirmed = piped("-o name", "--union");
     assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
-    let partly = piped("--all-buckets -o jsonl", "--from-format jsonl --union --yes -o jsonl");
+    let partly = piped("--all-buckets -o jsonl", "--format jsonl --union --yes -o jsonl");
     assert_eq!(partly.code, 3, "{partly:?}");
     let outcomes = partly.text().lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let failed: Vec<Value> = outcomes.filter(|line| line["outcome"] != "resolved").collect();

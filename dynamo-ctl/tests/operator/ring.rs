@@ -180,7 +180,7 @@ fn invalid_ring_changes_stage_nothing() {
         (9, &["node", "remove", "node-1", "--confirm=node-1"], "node-1 is up"),
         (4, &["op", "cancel", "0123456789abcdef"], "operation `0123456789abcdef` not found"),
         (4, &["plan", "clear", "17"], "no staged change has the number 17"),
-        (2, &["transfer", "limit", "--bytes-per-second", "fast"], "`fast` is not a size"),
+        (2, &["transfer", "limit", "--rate-bytes", "fast"], "`fast` is not a size"),
     ] {
         let refused = expect(&lab, code, line);
         assert!(refused.stderr.contains(messages), "{line:?}: {}", refused.stderr);
@@ -262,7 +262,7 @@ fn a_slow_ring_change_names_what_limits_it() {
     expect(&lab, 0, &["node", "join", "node-4"]);
     assert!(unblocked_plan(&lab)["time_ms"].is_null(), "as in earlier releases");
     assert!(lab.ctl(&["plan", "show"]).text().contains("to copy, about "));
-    expect(&lab, 0, &["transfer", "limit", "--bytes-per-second", "1", "--partitions", "1"]);
+    expect(&lab, 0, &["transfer", "limit", "--rate-bytes", "1", "--partitions", "1"]);
     commit(&lab);
     let says = |line: &[&str], text: &str| {
         let has_text = |output: Output| output.stderr.contains(text) || output.text().contains(text);

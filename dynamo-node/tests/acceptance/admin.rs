@@ -105,12 +105,12 @@ impl Fixture {
 
     /// Throttles transfers, so that a test can interrupt an operation.
     pub(crate) fn slow_down(&self) {
-        self.ctl_ok(&["transfer", "limit", "--partitions", "4", "--bytes-per-second", THROTTLED_RATE]);
+        self.ctl_ok(&["transfer", "limit", "--partitions", "4", "--rate-bytes", THROTTLED_RATE]);
     }
 
     /// Lifts the throttle, also for running transfers.
     pub(crate) fn speed_up(&self) {
-        self.ctl_ok(&["transfer", "limit", "--partitions", "16", "--bytes-per-second", "none"]);
+        self.ctl_ok(&["transfer", "limit", "--partitions", "16", "--rate-bytes", "none"]);
     }
 
     /// Waits until an operation reports that it is stalled on this node.

@@ -60,7 +60,7 @@ fn changes_fail_without_a_majority_and_work_after_recovery() {
     }
     let staging = fixture.ctl(&["node", "weight", "node-2", "2"]);
     assert!(staging.code == NO_QUORUM && staging.stderr.contains("no majority"), "{staging:?}");
-    let committing = fixture.ctl(&["plan", "commit", "--yes", "--insist"]);
+    let committing = fixture.ctl(&["plan", "commit", "--yes", "--force"]);
     assert!(committing.code == NO_QUORUM && committing.stderr.contains("no majority"), "{committing:?}");
     assert_eq!(fixture.view().unwrap().operations, []);
     fixture.read_back_at(3, &dataset, 1, false);
@@ -102,7 +102,7 @@ fn forced_removal_recovers_from_a_lost_majority() {
         view.cluster, view.ring_version
     );
     fs::write(fixture.home().join("lost.json"), plan).unwrap();
-    let commit = ["plan", "commit", "--without-majority", "--file", "lost.json", "--insist", "-o", "name"];
+    let commit = ["plan", "commit", "--without-majority", "--file", "lost.json", "--force", "-o", "name"];
     let unsure = fixture.ctl(&commit);
     assert!(unsure.code == USAGE && unsure.stderr.contains("--confirm=dev"), "{unsure:?}");
     let operation = fixture.ctl_ok(&[&commit[..], &["--confirm=dev"]].concat()).trim().to_owned();

@@ -31,7 +31,7 @@ impl Traffic {
     /// requests has run with old and new owners.
     fn begin_change(&self, fixture: &Fixture, replicas: &str) -> String {
         self.recording.phase(&format!("changing to N={replicas}"), || {
-            fixture.ctl_ok(&["transfer", "limit", "--partitions", "2", "--bytes-per-second", "20KiB"]);
+            fixture.ctl_ok(&["transfer", "limit", "--partitions", "2", "--rate-bytes", "20KiB"]);
             fixture.ctl_ok(&["cluster", "set", "--replicas", replicas]);
             fixture.commit_staged()
         })
@@ -104,7 +104,7 @@ fn three_replicas_grow_to_five_and_shrink_to_three() {
 fn a_cancelled_change_moves_partitions_back_to_three_replicas() {
     let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "16"]);
     let traffic = Traffic::start(&fixture);
-    fixture.ctl_ok(&["transfer", "limit", "--partitions", "1", "--bytes-per-second", "20KiB"]);
+    fixture.ctl_ok(&["transfer", "limit", "--partitions", "1", "--rate-bytes", "20KiB"]);
     fixture.ctl_ok(&["cluster", "set", "--replicas", "5"]);
     let operation = fixture.commit_staged();
     fixture.await_view("a partition has five replicas", |view| {

@@ -99,8 +99,7 @@ impl Item for AuditRow {
         Column::wide("DETAIL", |row| or_dash(row.detail.as_ref())),
         Column::wide("METADATA", |row: &Self| {
             cell(format!("{} > {}", or_dash(row.state_before).text, or_dash(row.state_after).text))
-        })
-        .formerly("STATE"),
+        }),
         Column::wide("SERIAL", |row| or_dash(row.serial.as_ref())),
         Column::wide("LINE", |row| cell(row.sequence)),
     ];

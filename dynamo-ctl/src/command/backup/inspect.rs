@@ -57,19 +57,13 @@ impl Item for BackupRow {
     const OPTIONAL: &[&str] = &["SOURCE", "ADDED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BACKUP", |row| cell(&row.id)),
-        Column::<Self>::new("SOURCE", |row| {
-            cell(row.node.as_ref().map_or(row.cluster.as_str(), Name::as_str))
-        })
-        .formerly("OF"),
+        Column::new("SOURCE", |row| cell(row.node.as_ref().map_or(row.cluster.as_str(), Name::as_str))),
         Column::new("KEYS", |row| cell(row.keys)),
         Column::new("SIZE", |row| cell(format_bytes(row.bytes))),
         Column::new("ADDED", |row| cell(format_bytes(row.added_bytes))),
         Column::new("STATE", |row| cell(row.state).bad_if(matches!(row.state, "damaged" | "unconfirmed"))),
         Column::new("BUCKETS", |row| cell(join_truncated(&row.buckets, 3))),
-        Column::<Self>::wide("DURATION", |row| {
-            cell(format_duration(row.ended_ms.saturating_sub(row.began_ms)))
-        })
-        .formerly("TOOK"),
+        Column::wide("DURATION", |row| cell(format_duration(row.ended_ms.saturating_sub(row.began_ms)))),
     ];
 }
 

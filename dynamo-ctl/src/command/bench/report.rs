@@ -95,7 +95,7 @@ impl Item for BenchRow {
         Column::new("OPERATION", |row| cell(row.operation)),
         Column::new("DONE", |row| cell(row.done)),
         Column::new("FAILED", |row| cell(row.failed).bad_if(row.failed > 0)),
-        Column::<Self>::new("OPS/S", |row| cell(format!("{:.1}", row.per_second))).formerly("PER SECOND"),
+        Column::new("OPS/S", |row| cell(format!("{:.1}", row.per_second))),
         Column::new("P50", |row| cell(millis_rounded(row.p50_us))),
         Column::new("P99", |row| cell(millis_rounded(row.p99_us))),
         Column::new("P99.9", |row| cell(millis_rounded(row.p99_9_us))),

@@ -52,7 +52,7 @@ pub(super) struct ClusterInit {
     #[arg(long = "bucket", value_name = "NAME")]
     buckets: Vec<Name>,
     /// Maximum value size.
-    #[arg(long = "value-max", alias = "value-bytes-max", value_name = "SIZE", default_value_t = VALUE_BYTES_MAX_DEFAULT as u64, value_parser = size)]
+    #[arg(long = "value-max", value_name = "SIZE", default_value_t = VALUE_BYTES_MAX_DEFAULT as u64, value_parser = size)]
     value_bytes_max: u64,
     /// Only show what would be created.
     #[arg(short = 'n', long)]

@@ -151,7 +151,7 @@ impl Item for Finding {
         Column::new("FILE", |row| cell(&row.file)),
         Column::new("LINE", |row| or_dash(row.line)),
         Column::new("PROFILE", |row| or_dash(row.profile.as_ref())),
-        Column::new("PROBLEM", |row: &Self| cell(&row.what).bad()).formerly("WHAT"),
+        Column::new("PROBLEM", |row: &Self| cell(&row.what).bad()),
     ];
 
     fn name(&self) -> String {

@@ -117,7 +117,7 @@ impl Item for StatsRow {
         Column::new("KEYS", |row| cell(row.tally.keys)),
         Column::new("SIBLINGS", |row| cell(row.tally.siblings)),
         Column::new("BYTES", |row| cell(format_bytes(row.tally.value_bytes))),
-        Column::<Self>::wide("TOMBSTONES", |row| cell(row.tally.deletions)).formerly("DELETIONS"),
+        Column::wide("TOMBSTONES", |row| cell(row.tally.deletions)),
     ];
 
     fn name(&self) -> String {

@@ -9,7 +9,7 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct FixOptions {
     /// Run the recommended fixes, asking before each one.
-    #[arg(long, alias = "mend", conflicts_with = "thresholds")]
+    #[arg(long, conflicts_with = "thresholds")]
     pub(super) fix: bool,
     /// With --fix: approve all reversible fixes.
     #[arg(short, long, requires = "fix")]

@@ -338,7 +338,7 @@ impl Item for Group {
     const KIND: &str = "partitions";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("PARTITIONS", |row| cell(row.partitions)),
-        Column::new("LIVE REPLICAS", |row: &Self| cell(row.live_owners)).formerly("LIVE OWNERS"),
+        Column::new("LIVE REPLICAS", |row: &Self| cell(row.live_owners)),
         Column::new("READS", |row| Self::served_by(row.reads)),
         Column::new("WRITES", |row| Self::served_by(row.writes)),
         Column::new("MISSING", |row| {

@@ -206,7 +206,7 @@ impl Item for DeliveryRow {
             Outcome::Stays => cell("incomplete").warning(),
             Outcome::Failed => cell("not started").bad(),
         }),
-        Column::new("REASON", |row: &Self| or_dash(row.why.as_ref())).formerly("WHY"),
+        Column::new("REASON", |row: &Self| or_dash(row.why.as_ref())),
     ];
 
     fn name(&self) -> String {

@@ -136,15 +136,14 @@ impl Item for HintRow {
     const KIND: &str = "hint";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OWNER", |row| cell(&row.owner)),
-        Column::new("STATUS", |row: &Self| cell(row.standing).good().warning_if(row.standing != "up"))
-            .formerly("STANDING"),
+        Column::new("STATUS", |row: &Self| cell(row.standing).good().warning_if(row.standing != "up")),
         Column::new("HINTS", |row| cell(row.hints)),
         Column::new("BYTES", |row| or_dash(row.bytes.map(format_bytes))),
         Column::new("OLDEST", |row| {
             let age = format_duration(row.oldest_ms);
             cell(if row.is_older { format!("over {age}") } else { age })
         }),
-        Column::narrow("HELD BY", |row: &Self| row.holders_cell(false)).formerly("KEPT BY"),
-        Column::wide("HELD BY", |row: &Self| row.holders_cell(true)).formerly("KEPT BY"),
+        Column::narrow("HELD BY", |row: &Self| row.holders_cell(false)),
+        Column::wide("HELD BY", |row: &Self| row.holders_cell(true)),
     ];
 }

@@ -50,8 +50,8 @@ pub(super) struct PlanCommit {
     #[arg(short, long)]
     yes: bool,
     /// Commit despite overridable blockers.
-    #[arg(long = "force", alias = "insist")]
-    insist: bool,
+    #[arg(long)]
+    force: bool,
     /// Wait for the operation, as `op wait` does.
     #[arg(long)]
     wait: bool,
@@ -102,7 +102,7 @@ impl Subcommand for PlanCommit {
         }
         let plan = self.plan_after_suspects_settle(&mut members).await?;
         let id = pinned(self.plan, &plan)?;
-        if let Some(problem) = report::blocked(&plan, self.insist) {
+        if let Some(problem) = report::blocked(&plan, self.force) {
             app.output.eprint(&report::overview(&plan));
             return Err(problem.into());
         }
@@ -122,7 +122,7 @@ impl Subcommand for PlanCommit {
             Err(Stop::Problem(refused)) if refused.exit == Exit::Refused => {
                 tokio::time::sleep(POLL_INTERVAL).await;
                 let again = self.plan_after_suspects_settle(&mut members).await?;
-                if report::blocked(&again, self.insist).is_some() || again.plan != plan.plan {
+                if report::blocked(&again, self.force).is_some() || again.plan != plan.plan {
                     return Err(Stop::Problem(refused));
                 }
                 self.commit(app, &members, id, &plan).await?
@@ -143,7 +143,7 @@ impl Subcommand for PlanCommit {
 
 impl PlanCommit {
     async fn plan_after_suspects_settle(&self, members: &mut Members) -> Result<PlanForm, Problem> {
-        if self.insist || self.dry_run {
+        if self.force || self.dry_run {
             return Ok(self.chosen(members).await?.plan);
         }
         Ok(after_suspects_settle(members, async |members: &Members| self.chosen(members).await).await?.plan)
@@ -197,7 +197,7 @@ impl PlanCommit {
     ) -> Result<(u64, OperationId), Stop> {
         let without_majority = self.without_majority.then(|| file::changes(plan)).transpose()?;
         let without_majority = without_majority.map(|all| all.changes);
-        let commit = Commit { plan: id, insist: self.insist, without_majority };
+        let commit = Commit { plan: id, insist: self.force, without_majority };
         app.if_interrupted = Some("the plan may have been committed; check `dynamo-ctl op list`".to_owned());
         let done = members.command(app, &Command::Commit(commit), &["plan show", "op list"]).await?;
         app.if_interrupted = None;

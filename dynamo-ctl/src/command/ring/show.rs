@@ -135,7 +135,7 @@ impl Item for ShareRow {
         Column::new("ZONE", |row| cell(&row.zone)),
         Column::new("STATUS", |row| cell(variant_name(&row.status)).warning_if(row.status != Status::Active)),
         Column::new("WEIGHT", |row| cell(row.weight)),
-        Column::new("PRIMARY", |row: &Self| cell(row.replicas_first)).formerly("FIRST"),
+        Column::new("PRIMARY", |row: &Self| cell(row.replicas_first)),
         Column::new("REPLICAS", |row| cell(row.replicas)),
         Column::new("OWNED", |row| cell(percent(row.owned_permille))),
         Column::new("IDEAL", |row| cell(&row.ideal)),

@@ -189,7 +189,7 @@ impl Item for PeerView {
         }),
         Column::new("FOR", |row| cell(format_duration(row.since_ms))),
         Column::new("HINTS", |row| cell(row.hints)),
-        Column::new("METADATA", |row: &Self| or_dash(row.state_version)).formerly("STATE"),
+        Column::new("METADATA", |row: &Self| or_dash(row.state_version)),
     ];
 
     fn name(&self) -> String {

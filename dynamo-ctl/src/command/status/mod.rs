@@ -372,13 +372,11 @@ impl Item for StatusRow {
         Column::new("CONFLICTS", |row| row.reported(|node| cell(node.conflicts))),
         Column::new("UNREPAIRED", |row: &Self| {
             row.reported(|node| cell(node.partitions_uncompared).warning_if(node.partitions_uncompared > 0))
-        })
-        .formerly("UNCOMPARED"),
-        Column::new("METADATA", |row: &Self| row.reported(|node| or_dash(node.state_version)))
-            .formerly("STATE"),
+        }),
+        Column::new("METADATA", |row: &Self| row.reported(|node| or_dash(node.state_version))),
         Column::wide("ID", |row| cell(&row.id)),
         Column::wide("BOOT", |row| row.reported(|node| cell(node.boot))),
-        Column::wide("VERSION", |row: &Self| row.reported(|node| cell(&node.program))).formerly("PROGRAM"),
+        Column::wide("VERSION", |row: &Self| row.reported(|node| cell(&node.program))),
         Column::wide("UPTIME", |row| row.reported(|node| cell(format_duration(node.uptime_ms)))),
         Column::wide("DISK USED", |row| row.reported(|node| cell(format_bytes(node.disk_used_bytes)))),
         Column::wide("DISK FREE", |row| row.reported(|node| cell(format_bytes(node.disk_free_bytes)))),

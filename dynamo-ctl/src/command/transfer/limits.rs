@@ -12,7 +12,7 @@ use crate::units::size;
 #[derive(Debug, Args)]
 pub(super) struct TransferLimit {
     /// Maximum incoming rate per node; `none` for no limit.
-    #[arg(long = "rate-bytes", alias = "bytes-per-second", value_name = "SIZE", value_parser = size_or_none)]
+    #[arg(long = "rate-bytes", value_name = "SIZE", value_parser = size_or_none)]
     bytes_per_second: Option<u64>,
     /// Maximum number of partitions moving at once, cluster-wide; at least 1.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]

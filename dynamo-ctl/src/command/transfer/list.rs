@@ -176,7 +176,7 @@ impl Item for TransferRow {
         Column::new("BYTES", |row| cell(format_progress(row.bytes, row.bytes_expected))),
         Column::new("TIME", |row| cell(percent(row.background_percent))),
         Column::new("OPERATION", |row| cell(&row.operation)),
-        Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())).formerly("WHY"),
+        Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())),
     ];
 }
 
@@ -236,7 +236,7 @@ impl Item for PairRow {
             let stages = row.stages.iter().map(|(stage, count)| format!("{count} {stage}"));
             cell(stages.collect::<Vec<_>>().join(", ")).warning_if(row.reason.is_some())
         }),
-        Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())).formerly("WHY"),
+        Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())),
     ];
 
     fn name(&self) -> String {

@@ -87,8 +87,7 @@ fn siblings(fixture: &mut Fixture) {
     let listed = fixture.expect(0, &limit.command);
     assert!(listed.text().contains("shared"), "{listed:?}");
     fixture.expect(10, "doctor --only sibling-limit --fix --yes");
-    // `--mend` is the released name of `--fix`.
-    fixture.expect(0, "doctor --only sibling-limit --mend --confirm sibling-limit");
+    fixture.expect(0, "doctor --only sibling-limit --fix --confirm sibling-limit");
     assert!(fixture.lab.bash("cat siblings-*.jsonl").text().contains("\"one\""), "what lost is saved");
     fixture.expect(0, "put shared three --bucket tight --update");
 

@@ -81,7 +81,7 @@ fn pending_node(fixture: &mut Fixture) {
 fn stalls(fixture: &mut Fixture) {
     let paused = fixture.find(Check::Paused, None, &[]);
     assert!(paused.severity == "warning" && paused.shows("handed off"), "{paused:?}");
-    fixture.expect(0, "transfer limit --bytes-per-second 1KiB");
+    fixture.expect(0, "transfer limit --rate-bytes 1KiB");
     assert!(fixture.expect(10, "doctor --only paused --fix").stderr.contains("pass --yes to approve"));
     assert!(fixture.expect(0, "doctor --only paused --fix --yes").stderr.contains("fixed\n"));
     fixture.find(Check::Operation, None, &[]);
@@ -97,7 +97,7 @@ fn stalls(fixture: &mut Fixture) {
     fixture.ctl(&is_filling).expect_code(0);
     fixture.cluster.kill9(3);
     fixture.find_as("critical", Check::Down, Some("node-3"), &[]);
-    fixture.expect(0, "transfer limit --bytes-per-second none");
+    fixture.expect(0, "transfer limit --rate-bytes none");
     let transfer = fixture.find(Check::StalledTransfer, None, &[]);
     assert!(transfer.shows("it waits for node-3"), "{transfer:?}");
     let listed = fixture.run(&transfer.command);

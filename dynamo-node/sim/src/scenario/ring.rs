@@ -178,7 +178,7 @@ impl Cluster {
         self.commit(number, changes, false)
     }
 
-    /// Like [`Self::change`], but overrides blockers as `--insist` does.
+    /// Like [`Self::change`], but overrides blockers as `--force` does.
     pub fn change_insisting(&mut self, number: usize, changes: Vec<Change>) -> Result<OperationId, Failure> {
         self.commit(number, changes, true)
     }

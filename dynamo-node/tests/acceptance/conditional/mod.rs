@@ -41,7 +41,7 @@ fn histories_are_linearizable_under_kills_a_pause_and_a_join() {
 
     let join = recording.phase("node-4 joining", || {
         let joiner = Fixture::name(fixture.add(None));
-        fixture.ctl_ok(&["transfer", "limit", "--partitions", "16", "--bytes-per-second", "1KiB"]);
+        fixture.ctl_ok(&["transfer", "limit", "--partitions", "16", "--rate-bytes", "1KiB"]);
         let join = fixture.commit(&["join", &joiner]);
         await_moving_partitions(&fixture);
         join

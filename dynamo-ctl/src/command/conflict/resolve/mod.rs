@@ -91,7 +91,7 @@ pub(super) struct ConflictResolve {
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     /// Format of the --from file [default: detected if it names its buckets, otherwise name].
-    #[arg(long = "format", alias = "from-format", value_name = "FORMAT", requires = "from")]
+    #[arg(long = "format", value_name = "FORMAT", requires = "from")]
     from_format: Option<ListFormat>,
     /// Keep the sibling with this label under KEEP in `conflict show`.
     #[arg(long, value_name = "SIBLING", conflicts_with = "from")]

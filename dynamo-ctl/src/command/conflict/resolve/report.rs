@@ -179,7 +179,7 @@ impl Item for Resolution {
         Column::new("KEY", |row| cell(preview(&row.written, 60))),
         Column::new("OUTCOME", |row| row.outcome.cell()),
         Column::new("SIBLINGS", |row| or_unknown(row.siblings)),
-        Column::<Self>::new("REMAINING", |row| or_unknown(row.siblings_left)).formerly("LEFT"),
+        Column::new("REMAINING", |row| or_unknown(row.siblings_left)),
         Column::<Self>::narrow("RESULT", Self::result_cell),
         Column::wide("VALUE", Self::value_cell),
         Column::wide("ERROR", |row| or_dash(row.error.as_ref())),

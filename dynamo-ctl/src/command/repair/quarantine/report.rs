@@ -111,7 +111,7 @@ impl Item for OutcomeRow {
         }),
         Column::new("VALUES", |row| cell(row.values_put)),
         Column::new("EXPIRED", |row| cell(row.values_expired)),
-        Column::new("REASON", |row: &Self| or_dash(row.error.as_ref())).formerly("WHY"),
+        Column::new("REASON", |row: &Self| or_dash(row.error.as_ref())),
     ];
 
     fn name(&self) -> String {
