@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
 
 use dynamo_types::wire::node::FailingOperation;
 
@@ -14,14 +13,7 @@ use crate::diagnostics::warnings::HAS_FINDING;
 
 /// By operation, which completes "the node cannot ...".
 #[derive(Debug, Default)]
-pub(crate) struct Failing {
-    operations: Mutex<BTreeMap<String, FailingOperation>>,
-    /// When each operation that can never succeed last failed.
-    refusals: Mutex<BTreeMap<&'static str, Instant>>,
-}
-
-/// For how long a refusal is reported.
-const REFUSAL_LIFETIME: Duration = Duration::from_mins(1);
+pub(crate) struct Failing(Mutex<BTreeMap<String, FailingOperation>>);
 
 impl Failing {
     /// Records the result of an attempt.
@@ -37,12 +29,6 @@ impl Failing {
         if self.record(operation, error, false) {
             tracing::warn!(name: HAS_FINDING, %error, "cannot {operation}");
         }
-    }
-
-    /// Like [`Self::failed`], for an operation that is fixed by no longer attempting it.
-    pub(crate) fn refused(&self, operation: &'static str, remedy: &str) {
-        self.refusals.lock().unwrap_or_else(PoisonError::into_inner).insert(operation, Instant::now());
-        self.failed(operation, &remedy);
     }
 
     /// Records a failure without logging it. Returns whether the error is new.
@@ -66,14 +52,10 @@ impl Failing {
     }
 
     pub(crate) fn list(&self) -> Vec<FailingOperation> {
-        let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
-        for (operation, _) in refusals.extract_if(.., |_, at| at.elapsed() > REFUSAL_LIFETIME) {
-            self.lock().remove(operation);
-        }
         self.lock().values().cloned().collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, FailingOperation>> {
-        self.operations.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

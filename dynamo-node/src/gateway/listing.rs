@@ -51,13 +51,10 @@ impl KeyScanner {
         let Some(scan) = &mut self.0 else { return Ok(None) };
         scan.limit = limit;
         let verb = Verb::Scan(scan.clone());
-        let Answer::Scanned(mut page) = backend.request(verb).await? else {
+        let Answer::Scanned(page) = backend.request(verb).await? else {
             return Err(unexpected_response());
         };
-        let next = scan.following(&page);
-        // A coordinator before protocol 4 ignores the prefix.
-        page.keys.retain(|key| key.as_bytes().starts_with(&scan.prefix));
-        self.0 = next;
+        self.0 = scan.following(&page);
         Ok(Some(page.keys))
     }
 }

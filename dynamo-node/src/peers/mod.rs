@@ -26,7 +26,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use dynamo_core::interface::message::{Backlog, Envelope};
 use dynamo_transport::{Connection, Endpoint};
 use dynamo_types::id::{Boot, NodeId};
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::node::PeerLink;
 use dynamo_types::wire::rpc::FAR_RTT_US;
 use dynamo_types::wire::status::Liveness;
@@ -222,7 +221,7 @@ impl Peers {
         self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node)
     }
 
-    /// Sends an optional message, which older releases may not support. A failure is not counted as a drop.
+    /// Sends a message that is repeated on every new connection. A failure is not counted as a drop.
     pub(crate) fn send_optional(&self, envelope: &Envelope) {
         if let Some(connection) = self.connection(envelope.to) {
             self.send_on(connection, envelope);
@@ -316,14 +315,13 @@ impl Peers {
         }
     }
 
-    /// Handles the first message on an incoming connection. Release 0.1 does not read from connections that
-    /// it dialled, so those are not shared.
+    /// Handles the first message on an incoming connection.
     pub(crate) fn on_incoming_active(&mut self, node: NodeId, connection: Connection) {
         if let Some(peer) = self.table.get_mut(&node) {
             peer.suspect_link(Staleness::NewConnection);
         }
         self.incoming.retain(|_, incoming| incoming.is_open());
-        if node < self.me && connection.protocol().supports(Feature::SharedConnections) {
+        if node < self.me {
             self.incoming.insert(node, connection);
         }
     }

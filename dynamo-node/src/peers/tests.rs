@@ -42,8 +42,8 @@ fn endpoint(authority: &Authority, node: NodeId) -> Endpoint {
     Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), settings).unwrap()
 }
 
-fn ping(from: NodeId, to: NodeId) -> Envelope {
-    Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body: Body::Ping }
+fn pong(from: NodeId, to: NodeId) -> Envelope {
+    Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body: Body::Pong }
 }
 
 impl Pair {
@@ -65,7 +65,7 @@ impl Pair {
         Self { authority, peers, inbox, server, remote, outgoing: (connection, accepted), _dir: dir }
     }
 
-    /// Connects from `endpoint` and sends a ping. Returns the dialling end.
+    /// Connects from `endpoint` and sends a pong. Returns the dialling end.
     async fn accept_from(&mut self, endpoint: &Endpoint) -> Connection {
         let local = &self.peers.endpoint;
         let (dialled, accepted) =
@@ -73,7 +73,7 @@ impl Pair {
         let dialled = dialled.unwrap();
         let accepted = accepted.unwrap();
         let server = Arc::clone(&self.server);
-        dialled.try_tell(wire::encode(&ping(endpoint.identity().node.unwrap(), self.peers.me))).unwrap();
+        dialled.try_tell(wire::encode(&pong(endpoint.identity().node.unwrap(), self.peers.me))).unwrap();
         tokio::spawn(async move { peer::serve(&accepted.connection, &server).await });
         loop {
             match self.inbox.recv().await.unwrap() {
@@ -89,7 +89,7 @@ impl Pair {
     /// Sends a message as a shard would, and returns whether it arrives on the connection that the peer
     /// dialled.
     async fn sends_on(&self, incoming: &Connection) -> bool {
-        let envelope = ping(self.peers.me, self.remote.identity().node.unwrap());
+        let envelope = pong(self.peers.me, self.remote.identity().node.unwrap());
         let mut outbox = Outbox::default();
         self.peers.enqueue(&envelope, &mut outbox);
         self.peers.flush(&mut outbox);
@@ -118,9 +118,9 @@ async fn peers_share_the_lower_ids_connection_while_open() {
     let mut lower = Pair::new(LOWER, HIGHER).await;
     let incoming = lower.accept_from(&lower.remote.clone()).await;
     assert!(!lower.sends_on(&incoming).await);
-    lower.outgoing.1.try_tell(wire::encode(&ping(HIGHER, LOWER))).unwrap();
+    lower.outgoing.1.try_tell(wire::encode(&pong(HIGHER, LOWER))).unwrap();
     assert!(
-        matches!(lower.inbox.recv().await, Some(NodeEvent::Messages(messages)) if messages == [ping(HIGHER, LOWER)])
+        matches!(lower.inbox.recv().await, Some(NodeEvent::Messages(messages)) if messages == [pong(HIGHER, LOWER)])
     );
 
     let mut higher = Pair::new(HIGHER, LOWER).await;
@@ -143,7 +143,7 @@ async fn connection_from_a_clone_is_not_shared() {
 async fn a_burst_of_long_messages_waits_for_the_queue() {
     let pair = Pair::new(LOWER, HIGHER).await;
     let body = Body::NotStored { op: OpId { incarnation: 1, sequence: 1 }, reason: "x".repeat(100_000) };
-    let envelope = Envelope { body, ..ping(LOWER, HIGHER) };
+    let envelope = Envelope { body, ..pong(LOWER, HIGHER) };
     for _ in 0..3 {
         pair.peers.send(&envelope);
         pair.peers.enqueue(&envelope, &mut Outbox::default());

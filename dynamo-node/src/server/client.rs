@@ -1,6 +1,6 @@
 //! The client plane: get, put, delete, keys, map.
 //!
-//! Only a reader's permission, the client's protocol and the size of a batch are checked here.
+//! Only a reader's permission and the size of a batch are checked here.
 //! Other limits, quorums and contexts are the core's.
 
 use std::sync::atomic::Ordering::Relaxed;
@@ -9,10 +9,10 @@ use std::time::Instant;
 use dynamo_core::interface::input::Intake;
 use dynamo_transport::Connection;
 use dynamo_types::error::Failure;
+use dynamo_types::wire::Protocol;
 use dynamo_types::wire::clients::{Credential, Port};
 use dynamo_types::wire::protocol::decode_from;
 use dynamo_types::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
-use dynamo_types::wire::{Feature, Protocol};
 
 use super::batch;
 use crate::context::ServerContext;
@@ -26,7 +26,6 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
     let protocol = connection.protocol();
     let is_reader = connection.is_reader();
-    let intake = if protocol.supports(Feature::RetryAfter) { Intake::Limited } else { Intake::Bulk };
     let mut received = Vec::new();
     let mut is_open = true;
     while is_open && connection.take_incoming(&mut received).await {
@@ -49,7 +48,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
                         Some(operation) => ReplyTo::Client(responder, operation),
                         None => ReplyTo::Link(responder),
                     };
-                    requests.push(ClientCall { request, intake, to });
+                    requests.push(ClientCall { request, intake: Intake::Limited, to });
                 }
                 Err(failure) => {
                     if server.rejected(connection, "request", &failure) {
@@ -84,22 +83,8 @@ fn decode(
         verb if is_reader && !only_reads(verb) => Err(Failure::NotAuthorised {
             reason: "the certificate's role is reader, which may not write".to_owned(),
         }),
-        verb if may_change_site(server, protocol) && !matches!(verb, Verb::Map { .. }) => {
-            server.failing.refused("serve clients older than release 0.5, which cannot stay in one site", "upgrade them; `dynamo-ctl client list` shows them, and this clears a minute after their last request");
-            Err(Failure::Refused {
-            reason: "this cluster has several sites with local quorums, and the client is too old to stay in one; \
-                     nothing was read or written: upgrade the client to release 0.5"
-                .to_owned(),
-        })
-        }
         _ => Ok(request),
     }
-}
-
-/// An older client would spread its requests over the sites, and miss its own writes (rule P20).
-fn may_change_site(server: &ServerContext, protocol: Protocol) -> bool {
-    !protocol.supports(Feature::LocalQuorums)
-        && server.metadata.borrow().as_ref().is_some_and(|metadata| metadata.state.has_sites())
 }
 
 fn only_reads(verb: &Verb) -> bool {

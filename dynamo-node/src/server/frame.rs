@@ -1,6 +1,6 @@
 //! Packs the messages that one turn of the runtime sends to one peer into a single frame.
 //!
-//! A bundle is an envelope followed by further bodies with the same header. Protocol 1 allows one body only.
+//! A bundle is an envelope followed by further bodies with the same header.
 
 use bytes::Bytes;
 use dynamo_core::interface::message::{Body, Envelope};
@@ -8,7 +8,7 @@ use dynamo_core::metadata::VersionId;
 use dynamo_transport::MessageBatch;
 use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::wire::protocol::{TooOld, decode_first, encode_onto};
-use dynamo_types::wire::{Feature, NotAMessage, Protocol};
+use dynamo_types::wire::{NotAMessage, Protocol};
 
 /// A body may take one byte here and hundreds in memory, so their number is limited as well as their length.
 const BODIES_MAX: usize = 64;
@@ -37,7 +37,7 @@ impl Bundles {
         let header = Header::of(envelope);
         if let Some((last, bodies)) = &mut self.last
             && *last == header
-            && *bodies < bodies_max(protocol)
+            && *bodies < BODIES_MAX
             && self.messages.extend_last(|frames| encode_onto(protocol, &envelope.body, frames))
         {
             *bodies += 1;
@@ -69,9 +69,7 @@ pub(crate) fn read(
         bodies += 1;
         let decoded = match header {
             None => decode_first(protocol, WHAT, bytes),
-            Some(_) if bodies > bodies_max(protocol) => {
-                Err(NotAMessage::Trailing { what: WHAT, bytes: bytes.len() })
-            }
+            Some(_) if bodies > BODIES_MAX => Err(NotAMessage::Trailing { what: WHAT, bytes: bytes.len() }),
             Some(header) => decode_first(protocol, WHAT, bytes).map(|(body, rest)| (header.with(body), rest)),
         };
         Some(decoded.map(|(envelope, rest)| {
@@ -80,10 +78,6 @@ pub(crate) fn read(
             envelope
         }))
     })
-}
-
-fn bodies_max(protocol: Protocol) -> usize {
-    if protocol.supports(Feature::MessageBundles) { BODIES_MAX } else { 1 }
 }
 
 impl Header {
@@ -102,7 +96,7 @@ mod tests {
     use dynamo_core::ids::OpId;
     use dynamo_transport::QUICK_PAYLOAD_BYTES_MAX;
     use dynamo_types::wire::frame::FrameDecoder;
-    use dynamo_types::wire::protocol::{decode_from, encode_for};
+    use dynamo_types::wire::protocol::encode_for;
     use proptest::collection::vec;
     use proptest::prelude::*;
 
@@ -145,23 +139,14 @@ mod tests {
     }
 
     #[test]
-    fn protocol_1_is_not_bundled() {
-        let pings = vec![envelope(false, Body::Ping); BODIES_MAX + 1];
-        let (old, _) = payloads(Protocol::FIRST, &pings);
-        let decoded = old.iter().map(|payload| decode_from(Protocol::FIRST, "envelope", payload).unwrap());
-        assert_eq!(decoded.collect::<Vec<Envelope>>(), pings);
-        assert_eq!(payloads(Protocol::NEWEST, &pings).0.len(), 2);
-    }
-
-    #[test]
     fn rejects_malformed_and_oversized_bundles() {
         let error =
             |protocol, payload: &[u8]| read(protocol, payload).last().unwrap().unwrap_err().to_string();
-        for protocol in Protocol::all() {
+        for protocol in Protocol::live() {
             assert!(error(protocol, b"").contains("malformed envelope"));
             assert!(error(protocol, b"\xff\xff").contains("malformed envelope"));
-            let first = encode_for(protocol, &envelope(false, Body::Ping)).unwrap();
-            let more = encode_for(protocol, &Body::Ping).unwrap().repeat(bodies_max(protocol));
+            let first = encode_for(protocol, &envelope(false, Body::Pong)).unwrap();
+            let more = encode_for(protocol, &Body::Pong).unwrap().repeat(BODIES_MAX);
             assert!(error(protocol, &[&first[..], &more].concat()).contains("1 trailing bytes"));
         }
     }

@@ -115,7 +115,7 @@ mod tests {
         let me = NodeId(2);
         let check = |from, to| {
             let boot = Boot(1);
-            let body = Body::Ping;
+            let body = Body::Pong;
             check_addressing(
                 &Envelope { from, boot, to, version_id: None, is_draining: false, body },
                 caller,

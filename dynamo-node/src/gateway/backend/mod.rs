@@ -18,7 +18,6 @@ use dynamo_types::key::Key;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::sent_once::SentOnce;
 use dynamo_types::token::Token;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::client::{Get, Got, Put, Sibling, Written};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 use dynamo_types::wire::slowlog::Timing;
@@ -217,16 +216,15 @@ impl Backend {
             .ok_or_else(|| self.busy("the gateway has reached its memory limit"))?
     }
 
-    pub(super) async fn put(&self, bucket: Bucket, put: Put) -> Result<Written, Failure> {
+    pub(super) async fn put(&self, put: Put) -> Result<Written, Failure> {
         let now_us = self.now_us();
-        let (_, written) = self.put_at(bucket, put, now_us / 1_000, Stamping::At(now_us)).await?;
+        let (_, written) = self.put_at(put, now_us / 1_000, Stamping::At(now_us)).await?;
         Ok(written)
     }
 
     /// Writes with a TTL that counts from `sent_ms`.
     pub(super) async fn put_at(
         &self,
-        bucket: Bucket,
         put: Put,
         sent_ms: u64,
         stamping: Stamping,
@@ -236,12 +234,6 @@ impl Backend {
         request.options.stamping = stamping;
         let id = request.id;
         let Answer::Written(written) = self.run(request).await? else { return Err(unexpected_response()) };
-        // Nodes before protocol 3 order writes by time alone, so the client's next write must not fall into the same millisecond.
-        let is_upgrading =
-            || self.metadata().is_ok_and(|metadata| !metadata.state.protocol.supports(Feature::Consensus));
-        if bucket.policy == ConflictPolicy::Lww && self.now_ms() == sent_ms && is_upgrading() {
-            sleep(Duration::from_millis(1)).await;
-        }
         Ok((id, written))
     }
 

@@ -1,6 +1,6 @@
 //! Conditional writes.
 
-use dynamo_core::record::update::{Environment, check_enabled};
+use dynamo_core::record::update::Environment;
 use dynamo_types::error::Failure;
 use dynamo_types::key::Key;
 use dynamo_types::wire::rpc::{Answer, Verb};
@@ -24,11 +24,6 @@ impl Backend {
             release.reservation = reservation;
             drop(Box::pin(self.update(release)).await);
         }
-    }
-
-    /// Fails until the upgrade that enables updates is finished.
-    pub(in crate::gateway) fn check_updates(&self) -> Result<(), Failure> {
-        check_enabled(&self.metadata()?.state)
     }
 
     pub(in crate::gateway) fn is_linearizable(&self, bucket: Bucket) -> bool {

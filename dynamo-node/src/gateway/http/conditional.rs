@@ -3,8 +3,8 @@
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::wire::update::{Expiry, Operation, Precondition, Update, Updated, Version};
+use hyper::HeaderMap;
 use hyper::header::{IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
-use hyper::{HeaderMap, StatusCode};
 
 use super::Call;
 use super::etag::{if_match, if_none_match, precondition_failed, with_etag};
@@ -53,10 +53,6 @@ pub(super) async fn write(
 
 /// Runs an update at most once.
 pub(super) async fn send(call: &Call, update: Update) -> Result<Updated, Problem> {
-    // Not 503: no other node can serve it before the upgrade is finished.
-    call.backend
-        .check_updates()
-        .map_err(|failure| Problem { status: StatusCode::NOT_IMPLEMENTED, ..failure.into() })?;
     let is_conditional = !update.preconditions.is_empty();
     call.backend.update(update).await.map_err(|failure| problem(failure, is_conditional))
 }

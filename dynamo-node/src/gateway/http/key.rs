@@ -40,7 +40,7 @@ impl Call {
         }
         let time_to_live_ms =
             if put.value.is_some() { put.time_to_live_ms.or(self.query.ttl_ms) } else { None };
-        self.backend.put(self.bucket, Put { w: self.query.w, time_to_live_ms, ..put }).await
+        self.backend.put(Put { w: self.query.w, time_to_live_ms, ..put }).await
     }
 }
 

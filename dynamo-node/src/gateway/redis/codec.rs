@@ -75,7 +75,7 @@ impl Reply {
     }
 }
 
-/// An argument as a number. Unlike Redis, release 0.2 accepted a plus sign and leading zeros, so they stay valid.
+/// An argument as a number. Unlike in Redis, it may have a plus sign and leading zeros.
 pub(super) fn integer(arg: &[u8]) -> Result<i64, Error> {
     str::from_utf8(arg)
         .ok()

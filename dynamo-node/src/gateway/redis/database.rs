@@ -222,10 +222,8 @@ impl Database {
         let Some(mutation) = decided else { return Ok(None) };
         let before = mutation.context.clone();
         let stamping = mutation.stamping;
-        let (id, written) = self
-            .backend
-            .put_at(bucket, mutation.into_put(bucket.id, key.clone()), now_us / 1_000, stamping)
-            .await?;
+        let (id, written) =
+            self.backend.put_at(mutation.into_put(bucket.id, key.clone()), now_us / 1_000, stamping).await?;
         // A write with concurrent siblings returns no context, so identify it by its request id.
         Ok(Some(written.context.or_else(|| self.with_request(key, before.as_ref(), id))))
     }

@@ -67,7 +67,6 @@ impl Eval {
 
     /// Loads the script's source. Must be called before `evaluate`.
     pub(super) async fn load(&self) -> Result<(), Error> {
-        self.database.backend.check_updates()?;
         let source = if self.command.starts_with("evalsha") {
             scripts::find(&self.database, &self.script).await?.ok_or_else(no_script)?
         } else {

@@ -17,7 +17,7 @@ use dynamo_types::key::Key;
 use dynamo_types::wire::clients::Credential;
 use dynamo_types::wire::update::{Update, Version};
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::CONCURRENCY_MAX;
 use super::call::Call;
@@ -32,11 +32,6 @@ use crate::observe::clients::Meter;
 
 /// A job is not evaluated again after this time.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Without reservations, a node that commits to a contended key pauses for a random time of up to this many
-/// commit latencies. Otherwise the node nearest to the proposer would always win.
-const PAUSE_COMMITS_MAX: f64 = 3.0;
-const PAUSE_MAX: Duration = Duration::from_millis(500);
 
 pub(super) enum Step {
     Call(Call),
@@ -86,10 +81,6 @@ impl Queues {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn has_waiting(&self, id: &QueueId) -> bool {
-        self.lock().get(id).is_some_and(|waiting| !waiting.is_empty())
-    }
-
     fn next_batch(&self, id: &QueueId) -> Option<Waiting> {
         let mut queues = self.lock();
         let Entry::Occupied(mut queue) = queues.entry(id.clone()) else { return None };
@@ -123,7 +114,6 @@ pub(super) async fn run(
 async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Option<Version>) -> JobResult {
     let backend = &database.backend;
     let credential = credential(database);
-    backend.check_updates()?;
     for step in &steps {
         if let Step::Script(eval) = step {
             eval.load().await?;
@@ -180,49 +170,35 @@ async fn serve(backend: &Backend, bucket: Bucket, id: &QueueId) {
         let (jobs, replies): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
         // The slow log attributes a batch to its first client.
         let Some(meter) = jobs.first().map(|job| Arc::clone(&job.meter)) else { continue };
-        let (results, commit_time) = METER.scope(meter, commit_batch(backend, bucket, id, &jobs)).await;
-        let is_busy = jobs.len() > 1 || backend.scripts.queues.has_waiting(id);
+        let results = METER.scope(meter, commit_batch(backend, bucket, id, &jobs)).await;
         for (reply, result) in replies.into_iter().zip(results) {
             drop(reply.send(result));
-        }
-        if let Some(time) = commit_time
-            && is_busy
-            && !has_reservations(backend)
-        {
-            let fraction = f64::from(getrandom::u32().unwrap_or(u32::MAX)) / f64::from(u32::MAX);
-            sleep(time.mul_f64(PAUSE_COMMITS_MAX).min(PAUSE_MAX).mul_f64(fraction)).await;
         }
     }
 }
 
 /// A quota refuses a whole commit. The jobs then run singly, so that those which only read or remove succeed.
-async fn commit_batch(
-    backend: &Backend,
-    bucket: Bucket,
-    id: &QueueId,
-    jobs: &[Arc<Job>],
-) -> (Vec<JobResult>, Option<Duration>) {
+async fn commit_batch(backend: &Backend, bucket: Bucket, id: &QueueId, jobs: &[Arc<Job>]) -> Vec<JobResult> {
     match commit(backend, bucket, id, jobs).await {
-        Ok(committed) => committed,
+        Ok(results) => results,
         Err(error) if jobs.len() > 1 && error.code == Some(ErrorCode::OverQuota) => {
             let mut results = Vec::new();
             for job in jobs {
                 let alone = commit(backend, bucket, id, slice::from_ref(job)).await;
-                results.extend(alone.map_or_else(|error| vec![Err(error)], |(results, _)| results));
+                results.extend(alone.unwrap_or_else(|error| vec![Err(error)]));
             }
-            (results, None)
+            results
         }
-        Err(error) => (vec![Err(error); jobs.len()], None),
+        Err(error) => vec![Err(error); jobs.len()],
     }
 }
 
-/// Also returns how long the successful write took, if there was one.
 async fn commit(
     backend: &Backend,
     bucket: Bucket,
     id: &QueueId,
     jobs: &[Arc<Job>],
-) -> Result<(Vec<JobResult>, Option<Duration>), Error> {
+) -> Result<Vec<JobResult>, Error> {
     let update = |operations, reservation| {
         let mut update = Update::new(bucket.id, id.key.clone(), operations);
         update.returns_contents = true;
@@ -241,8 +217,7 @@ async fn commit(
             held.set(draft.value_bytes());
             let (results, change) =
                 evaluate(backend, &id.credential, jobs.to_vec(), draft, found.version).await?;
-            let Some(change) = change else { return Ok((results, None)) };
-            let began = Instant::now();
+            let Some(change) = change else { return Ok(results) };
             // A reservation can lapse, so only the precondition makes this safe. An unknown outcome is never retried.
             found = backend
                 .update(update(change.into_operations(), reservation).only_if(found.version.into()))
@@ -253,22 +228,15 @@ async fn commit(
                 return Err(Error::new(error).with_code(error.kind()).with_note("nothing was written"));
             }
             if found.is_applied {
-                return Ok((results, Some(began.elapsed())));
+                return Ok(results);
             }
-            if has_reservations(backend) {
-                reservation = getrandom::u64().ok();
-                found = backend.update(update(Vec::new(), reservation)).await?;
-            }
+            reservation = getrandom::u64().ok();
+            found = backend.update(update(Vec::new(), reservation)).await?;
         }
     }
     .await;
     backend.release(bucket, &id.key, reservation).await;
     result
-}
-
-/// Whether key reservations are supported. Coordinators of release 0.3 ignore them.
-fn has_reservations(backend: &Backend) -> bool {
-    backend.metadata().is_ok_and(|metadata| metadata.state.has_write_order())
 }
 
 async fn evaluate(

@@ -57,7 +57,7 @@ impl Database {
         }
     }
 
-    /// For buckets whose writes have no single order: with siblings, with R+W<=N, or before an upgrade is finished.
+    /// For buckets whose writes have no single order: with siblings, or with R+W<=N.
     async fn read_then_write(&self, bucket: Bucket, key: &Key, call: &Call, command: Command) -> Outcome {
         let operation = &call.operation;
         let got = self.fetch_before_write(key).await?;
@@ -160,8 +160,7 @@ impl Database {
             .zip(updated.results)
             .map(|(call, result)| call.reply(&self.name, key, result, updated.now_ms))
             .collect();
-        // A coordinator of release 0.3 applies the other operations, and the replies must reflect that.
-        let is_aborted = aborts_at_limit && !updated.is_written && abort_at_limit(&mut outcomes);
+        let is_aborted = aborts_at_limit && abort_at_limit(&mut outcomes);
         if let Some(context) = updated.context
             && is_seen
             && !is_aborted
@@ -179,10 +178,9 @@ impl Database {
 
     /// The always-writable form of an operation, unless it has to be atomic.
     fn plain_command(&self, bucket: Bucket, key: &Key, operation: &Operation) -> Option<Command> {
-        // Release 0.2 served these as a read and a write, which stays so until the upgrade is finished.
         let is_swap =
             matches!(operation, Operation::Set { returns_old: true, .. }) || *operation == Operation::TAKE;
-        if self.backend.is_linearizable(bucket) || (is_swap && self.backend.check_updates().is_ok()) {
+        if self.backend.is_linearizable(bucket) || is_swap {
             return None;
         }
         match operation {

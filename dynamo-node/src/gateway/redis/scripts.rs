@@ -210,7 +210,6 @@ fn is_unrestricted(database: &Database) -> Result<bool, Error> {
 
 pub(super) async fn script(database: &Database, args: &[Bytes]) -> Outcome {
     let (subcommand, rest) = args.split_first().ok_or_else(Error::syntax)?;
-    database.backend.check_updates()?;
     match (keyword(subcommand).as_str(), rest) {
         ("LOAD", [source]) => {
             let sha = script_sha(source)?;

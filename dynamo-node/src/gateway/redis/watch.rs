@@ -41,7 +41,6 @@ async fn start(database: &Database, args: &[Bytes]) -> Outcome {
     if args.iter().any(|arg| arg != key.as_bytes()) {
         return Err(across_keys());
     }
-    database.backend.check_updates()?;
     let got = database.fetch(&key).await?;
     let version = got.as_ref().map_or_else(Version::absent, Version::of);
     let target = (database.number, key);
