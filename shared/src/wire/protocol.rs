@@ -83,6 +83,9 @@ impl Protocol {
     /// stored data.
     pub const OLDEST_LIVE: Self = Self(7);
 
+    /// The first release that speaks [`Self::OLDEST_LIVE`].
+    pub const OLDEST_LIVE_RELEASE: &str = "0.7";
+
     /// The protocol of this release.
     pub const NEWEST: Self = Self(8);
 

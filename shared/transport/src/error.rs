@@ -5,6 +5,8 @@
 use std::fmt;
 use std::net::SocketAddr;
 
+use dynamo_types::wire::Protocol;
+
 /// An error from an endpoint or connection.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
@@ -30,7 +32,7 @@ pub enum LinkError {
         /// The cause, such as the timeout that expired.
         reason: String,
     },
-    /// The TLS handshake failed: a certificate was rejected, or there is no common protocol.
+    /// The TLS handshake failed: a certificate was rejected, or there is no common TLS version or cipher.
     #[error("TLS handshake with {addr} failed: {by} because {cause}{}", in_brackets(.detail))]
     NotAuthorised {
         /// The address that was dialled.
@@ -41,6 +43,16 @@ pub enum LinkError {
         cause: Distrust,
         /// The TLS error text from that side. May be empty.
         detail: String,
+    },
+    /// The node's release is too old.
+    #[error(
+        "{addr} has no protocol version in common with this program, which needs release {release} or later; \
+         upgrade that node to {release} first, or use a program of its release",
+        release = Protocol::OLDEST_LIVE_RELEASE
+    )]
+    Incompatible {
+        /// The address that was dialled.
+        addr: SocketAddr,
     },
     /// The peer authenticated this endpoint but denied it access.
     #[error("{addr} refused the connection: {reason}")]

@@ -31,17 +31,11 @@ pub use error::{By, Distrust, LinkError};
 pub use identity::{Identity, NotAnIdentity, Role};
 pub use incoming::{Incoming, Responder};
 pub use link::batch::MessageBatch;
-#[doc(hidden)]
 pub use link::lane::{QueueDelay, Urgency};
 pub use pki::pem::read_pem;
-#[doc(hidden)]
 pub use pki::renewal::NewKey;
 pub use pki::revocation::serial_in_certificate;
 pub use pki::server_certificate::ServerCertificate;
 pub use pool::Pool;
 pub use settings::{Clock, QUICK_PAYLOAD_BYTES_MAX, Settings};
 pub use turned_away::TurnedAway;
-
-// The released name, kept for compatibility.
-#[doc(hidden)]
-pub use link::batch::MessageBatch as Tells;

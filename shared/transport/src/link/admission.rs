@@ -79,7 +79,8 @@ impl Admission {
                 if rejection.refusal == Some(Refusal::TooMany) { Close::Busy } else { Close::Refused };
             closing::close(&connection, close, &rejection.message);
         })?;
-        let mut streams = Streams::accept(&connection).await.map_err(|error| lost(&connection, error))?;
+        let mut streams =
+            Streams::accept(&connection, peer.plane).await.map_err(|error| lost(&connection, error))?;
         streams.welcome().await.map_err(|error| lost(&connection, error))?;
         let settings = &self.settings;
         let counters = &self.counters;
@@ -94,7 +95,7 @@ impl Admission {
             let rejection = Rejection::new(Refusal::NoIdentity, error.to_string());
             Rejection { plane: Some(plane), ..rejection }
         })?;
-        match self.permit(&identity, plane) {
+        match self.permit(&identity, plane, protocol) {
             Ok(permit) => {
                 let addr = canonical_addr(connection.remote_address());
                 Ok((Peer { identity, plane, protocol, addr, accepted: true }, permit))
@@ -106,7 +107,12 @@ impl Admission {
         }
     }
 
-    fn permit(&self, identity: &Identity, plane: Plane) -> Result<Permit, (Refusal, String)> {
+    fn permit(
+        &self,
+        identity: &Identity,
+        plane: Plane,
+        protocol: Protocol,
+    ) -> Result<Permit, (Refusal, String)> {
         if identity.cluster != self.own.cluster {
             let theirs = identity.cluster;
             let ours = self.own.cluster;
@@ -118,6 +124,15 @@ impl Admission {
         }
         if !identity.role.may_use(plane) {
             return Err((Refusal::Role, role_error(identity.role, plane)));
+        }
+        if protocol < Protocol::OLDEST_LIVE {
+            let message = format!(
+                "the calling program is too old: it speaks protocol {protocol}, and this node needs protocol {}; \
+                 upgrade it to release {} or later",
+                Protocol::OLDEST_LIVE,
+                Protocol::OLDEST_LIVE_RELEASE
+            );
+            return Err((Refusal::Other, message));
         }
         self.limiter
             .permit(&identity.serial, &self.settings)

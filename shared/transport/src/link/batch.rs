@@ -6,7 +6,7 @@ use dynamo_types::wire::frame::{self, HEADER_BYTES, Kind};
 use crate::link::stream::BATCH_BYTES;
 use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
 
-/// A batch of one-way messages for [`Connection::try_tell_all`](crate::Connection::try_tell_all).
+/// A batch of one-way messages for [`Connection::try_send_all`](crate::Connection::try_send_all).
 #[derive(Debug, Default)]
 pub struct MessageBatch {
     frames: Vec<u8>,

@@ -19,6 +19,9 @@ const ALERTS: std::ops::Range<u64> = 0x100..0x200;
 /// QUIC's CONNECTION_REFUSED (RFC 9000, section 20.1).
 const CONNECTION_REFUSED: u64 = 2;
 
+/// TLS's no_application_protocol alert (RFC 7301, section 3.2).
+const NO_APPLICATION_PROTOCOL: u8 = 120;
+
 /// Why this side closes a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Close {
@@ -65,6 +68,7 @@ pub(crate) fn dial_error(addr: SocketAddr, error: ConnectionError) -> LinkError 
             None => error.to_string(),
         },
         ConnectionError::ConnectionClosed(close) => match alert(close.error_code.into()) {
+            Some(NO_APPLICATION_PROTOCOL) => return LinkError::Incompatible { addr },
             Some(alert) => return rejected(By::Them, alert, &close.reason),
             // Not an authorisation failure: the peer is shutting down or overloaded.
             None if u64::from(close.error_code) == CONNECTION_REFUSED => {

@@ -113,11 +113,6 @@ impl Connection {
         self.link().try_queue(outgoing(Kind::Tell, 0, payload)?, None)
     }
 
-    /// Like [`Self::try_tell`], but queues a whole batch or nothing.
-    pub fn try_tell_all(&self, batch: &MessageBatch) -> Result<(), LinkError> {
-        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(batch.frames())), None)
-    }
-
     /// Like [`Self::try_tell`], but waits for queue capacity until the deadline.
     pub async fn tell(&self, payload: Bytes, deadline: Instant) -> Result<(), LinkError> {
         let link = self.link();
@@ -128,19 +123,16 @@ impl Connection {
     }
 
     /// Like [`Self::try_tell`], with a priority and an expiry. Only messages of the same priority stay in order.
-    #[doc(hidden)]
     pub fn try_send(&self, payload: Bytes, urgency: Urgency) -> Result<(), LinkError> {
         self.link().try_queue(outgoing(Kind::Tell, 0, payload)?, Some(urgency))
     }
 
     /// Like [`Self::try_send`], but queues a whole batch or nothing.
-    #[doc(hidden)]
     pub fn try_send_all(&self, batch: &MessageBatch, urgency: Urgency) -> Result<(), LinkError> {
         self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(batch.frames())), Some(urgency))
     }
 
     /// Like [`Self::try_send`], but waits for queue capacity until the message expires.
-    #[doc(hidden)]
     pub async fn send(&self, payload: Bytes, urgency: Urgency) -> Result<(), LinkError> {
         let link = self.link();
         let sent =
@@ -148,25 +140,20 @@ impl Connection {
         sent.await.unwrap_or(Err(LinkError::Deadline { addr: link.peer.addr }))
     }
 
-    /// How long a message would wait in its queue, unless it is background traffic.
-    #[doc(hidden)]
+    /// How long a message would wait in its queue, unless it is background traffic. Only for the peer plane.
     pub fn queue_delay(&self) -> QueueDelay {
         let link = self.link();
         let queued = |id| link.lane(id).delay(&link.quinn);
-        // Without receipts, what QUIC has buffered is unknown.
-        let buffered =
-            |id| if link.has_all_lanes { link.lane(id).buffer_delay(&link.quinn) } else { Duration::ZERO };
+        let buffered = |id| link.lane(id).buffer_delay(&link.quinn);
         let [control, values] = [LaneId::Quick, LaneId::Values].map(|id| queued(id) + buffered(id));
         QueueDelay { control, values: values.max(control), bulk: queued(LaneId::Bulk) }
     }
 
-    /// Whether so little is outstanding that short values can go with control traffic, without delaying it. With
-    /// an older release they always do.
-    #[doc(hidden)]
+    /// Whether so little is outstanding that short values can go with control traffic, without delaying it. Only for
+    /// the peer plane.
     pub fn is_lightly_loaded(&self) -> bool {
         let outstanding = |id| self.link().lane(id).outstanding();
-        !self.link().has_all_lanes
-            || outstanding(LaneId::Quick) + outstanding(LaneId::Values) < BATCH_BYTES as u64
+        outstanding(LaneId::Quick) + outstanding(LaneId::Values) < BATCH_BYTES as u64
     }
 
     /// Receives the next message. Returns `None` once the connection is closed and drained.
@@ -188,7 +175,6 @@ impl Connection {
     }
 
     /// Whether the peer has a reader's certificate. This parses it.
-    #[doc(hidden)]
     pub fn is_reader(&self) -> bool {
         !matches!(super::admission::identity_with_access(&self.link().quinn), Ok((_, false)))
     }

@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use dynamo_types::wire::{Feature, Plane};
+use dynamo_types::wire::Plane;
 use quinn::{EndpointConfig, Runtime, TokioRuntime};
 use tokio::sync::{Mutex, mpsc};
 
@@ -195,8 +195,7 @@ impl Endpoint {
             let reason = "no protocol version was negotiated".to_owned();
             LinkError::WrongPeer { addr, reason }
         })?;
-        let all_lanes = plane == Plane::Peer && protocol.supports(Feature::Lanes);
-        let streams = Streams::open(&quinn, all_lanes).await.map_err(|error| match error {
+        let streams = Streams::open(&quinn, plane).await.map_err(|error| match error {
             StreamSetupError::Lost(error) => closing::dial_error(addr, error),
             StreamSetupError::Protocol(reason) => LinkError::WrongPeer { addr, reason: reason.into() },
         })?;
@@ -211,7 +210,6 @@ impl Endpoint {
     }
 
     /// Whether the node at `addr` echoes one datagram of 16 to 1,200 bytes in time. It needs no connection.
-    /// Nodes before release 0.3 echo nothing.
     pub async fn probe(&self, addr: SocketAddr, bytes: usize, timeout: Duration) -> bool {
         matches!(tokio::time::timeout(timeout, self.inner.socket.probe(addr, bytes)).await, Ok(Ok(())))
     }

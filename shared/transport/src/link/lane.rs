@@ -48,7 +48,6 @@ impl LaneId {
 }
 
 /// How a one-way message is queued.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Urgency {
     /// Its priority.
@@ -58,7 +57,6 @@ pub struct Urgency {
 }
 
 /// How long a message that is queued now would wait.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct QueueDelay {
     /// For control traffic of up to 64 KiB.

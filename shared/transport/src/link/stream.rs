@@ -1,7 +1,7 @@
 //! The long-lived streams of a connection, and their reader and writer tasks.
 //!
 //! The connecting end opens them all, and identifies each by its first byte. Every connection has the quick and the
-//! bulk lane. One between nodes of protocol 4 has all four, and receipts. Queued frames are coalesced, because a
+//! bulk lane. One on the peer plane has all four, and receipts. Queued frames are coalesced, because a
 //! stream or task per message costs four times as much.
 
 use std::array;
@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
+use dynamo_types::wire::Plane;
 use dynamo_types::wire::frame::{FrameDecoder, NotAFrame, PAYLOAD_BYTES_MAX};
 use quinn::{ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, WriteError};
 use tokio::time::Instant;
@@ -60,14 +61,15 @@ pub(crate) enum StreamSetupError {
     Protocol(&'static str),
 }
 
+fn stream_kinds(plane: Plane) -> &'static [u8] {
+    if plane == Plane::Peer { ALL_LANES } else { TWO_LANES }
+}
+
 impl Streams {
     /// Opens and identifies the streams, then waits for admission.
-    pub(crate) async fn open(
-        connection: &quinn::Connection,
-        all_lanes: bool,
-    ) -> Result<Self, StreamSetupError> {
+    pub(crate) async fn open(connection: &quinn::Connection, plane: Plane) -> Result<Self, StreamSetupError> {
         let mut streams = Self(Vec::new());
-        for &kind in if all_lanes { ALL_LANES } else { TWO_LANES } {
+        for &kind in stream_kinds(plane) {
             let mut stream = connection.open_bi().await?;
             stream.0.write_all(&[kind]).await?;
             streams.0.push(stream);
@@ -80,18 +82,18 @@ impl Streams {
         Ok(streams)
     }
 
-    /// Accepts the streams, in any order. The first shows which set the peer opens.
-    pub(crate) async fn accept(connection: &quinn::Connection) -> Result<Self, StreamSetupError> {
+    /// Accepts the streams, in any order.
+    pub(crate) async fn accept(
+        connection: &quinn::Connection,
+        plane: Plane,
+    ) -> Result<Self, StreamSetupError> {
         let mut streams = BTreeMap::new();
-        let mut kinds = TWO_LANES;
+        let kinds = stream_kinds(plane);
         while streams.len() < kinds.len() {
             let mut stream = connection.accept_bi().await?;
             let mut announced = [0];
             stream.1.read_exact(&mut announced).await?;
             let [announced] = announced;
-            if streams.is_empty() && ALL_LANES.contains(&announced) {
-                kinds = ALL_LANES;
-            }
             let Some(place) = kinds.iter().position(|&kind| kind == announced) else {
                 return Err(StreamSetupError::Protocol("a stream of an unknown kind was opened"));
             };

@@ -276,7 +276,6 @@ impl Authority {
     }
 
     /// Like [`Self::issue_for`], for a client that may not write.
-    #[doc(hidden)]
     pub fn issue_reader(
         &self,
         name: Name,
@@ -287,7 +286,6 @@ impl Authority {
     }
 
     /// Like [`Self::issue_for`], for the Ed25519 public key of a [`NewKey`](super::renewal::NewKey). Returns the certificate.
-    #[doc(hidden)]
     pub fn certify(
         &self,
         subject: &Subject,
@@ -440,10 +438,6 @@ pub struct AuthorityInfo {
     /// The expiry time, in Unix seconds.
     pub not_after: u64,
 }
-
-// The released name, kept for compatibility.
-#[doc(hidden)]
-pub use self::AuthorityInfo as Believed;
 
 impl AuthorityInfo {
     /// Parses every certificate in a PEM bundle, in order.

@@ -173,13 +173,11 @@ impl Credentials {
     }
 
     /// The subject of each trusted CA, as in [`Identity::issuer`].
-    #[doc(hidden)]
     pub fn trusted_issuers(&self) -> &[String] {
         &self.issuers
     }
 
     /// The certificate and its intermediates.
-    #[doc(hidden)]
     pub fn certificate_pem(&self) -> String {
         self.key.cert.iter().map(|der| pem::encode_certificate(der)).collect()
     }
@@ -230,7 +228,6 @@ impl Credentials {
 }
 
 /// Verifies a certificate without its key, and returns its identity.
-#[doc(hidden)]
 pub fn verify(
     authority_pem: &str,
     certificate_pem: &str,

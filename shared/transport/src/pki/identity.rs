@@ -5,7 +5,7 @@
 //! dynamo://<cluster: 32 hexadecimal digits>/admin/<name>          likewise operator, client, reader
 //! ```
 //!
-//! A reader is a client that may not write. Releases before 0.4 cannot parse that URI, so they reject the certificate.
+//! A reader is a client that may not write.
 //!
 //! A certificate must have exactly one such URI. This module only parses it; TLS verifies the certificate.
 
@@ -20,8 +20,7 @@ use crate::pki::pem;
 
 const SCHEME: &str = "dynamo://";
 
-/// The role in a reader's URI. Its [`Identity`] has [`Role::Client`], because that released type cannot grow.
-#[doc(hidden)]
+/// The role in a reader's URI. Its [`Identity`] has [`Role::Client`], with the same planes.
 pub const READER: &str = "reader";
 
 /// The permissions that a certificate grants.
@@ -130,13 +129,11 @@ impl Identity {
     }
 
     /// Whether a PEM certificate is a reader's.
-    #[doc(hidden)]
     pub fn is_reader(pem: &str) -> bool {
         pem::certificate(pem).is_ok_and(|der| Self::with_access(&der).is_ok_and(|(_, is_reader)| is_reader))
     }
 
     /// Like [`Self::from_der`], and also returns whether the certificate is a reader's.
-    #[doc(hidden)]
     pub fn with_access(der: &[u8]) -> Result<(Self, bool), NotAnIdentity> {
         let unreadable = |error: &dyn fmt::Display| NotAnIdentity::Unreadable(error.to_string());
         let (_, certificate) = X509Certificate::from_der(der).map_err(|error| unreadable(&error))?;

@@ -7,10 +7,11 @@ use rcgen::{KeyPair, PKCS_ED25519};
 use crate::pki::pem;
 
 /// A key that awaits its certificate.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct NewKey {
+    /// The raw Ed25519 public key.
     pub public_key: Vec<u8>,
+    /// The private key.
     pub key_pem: String,
 }
 
@@ -21,6 +22,7 @@ impl std::fmt::Debug for NewKey {
 }
 
 impl NewKey {
+    /// Generates a key from system randomness.
     pub fn generate() -> Result<Self, String> {
         let key = KeyPair::generate_for(&PKCS_ED25519).map_err(|error| error.to_string())?;
         Ok(Self { public_key: key.public_key_raw().to_vec(), key_pem: pem::encode_key(key.serialized_der()) })

@@ -38,7 +38,6 @@ impl ServerCertificate {
     }
 
     /// The start of validity, in Unix seconds.
-    #[doc(hidden)]
     pub fn not_before(&self) -> u64 {
         self.not_before
     }

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use dynamo_types::wire::Plane;
+use dynamo_types::wire::{Plane, Protocol};
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
@@ -56,7 +56,7 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
 }
 
 /// A node's server configuration. It offers every plane and protocol version, and the server's newest-first
-/// order decides. Roles are checked after the handshake, so that a rejection can carry a reason.
+/// order decides. Roles and retired protocols are rejected after the handshake, so that the rejection can carry a reason.
 pub(crate) fn server(
     credentials: &Credentials,
     settings: &Settings,
@@ -67,6 +67,9 @@ pub(crate) fn server(
         .with_client_cert_verifier(credentials.trust.client_verifier())
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&credentials.key))));
     tls.alpn_protocols = Plane::ALL.into_iter().flat_map(|plane| settings.alpns(plane)).collect();
+    for protocol in Protocol::all().filter(|&protocol| protocol < Protocol::OLDEST_LIVE) {
+        tls.alpn_protocols.extend(Plane::ALL.map(|plane| plane.alpn(protocol)));
+    }
     tls.send_tls13_tickets = 0;
     tls.session_storage = Arc::new(NoServerSessionStorage {});
     tls.max_early_data_size = 0;

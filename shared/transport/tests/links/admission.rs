@@ -167,6 +167,29 @@ async fn rejects_unknown_protocol() {
 }
 
 #[tokio::test]
+async fn a_program_of_a_retired_protocol_is_told_to_upgrade() {
+    let authority = authority(1);
+    let node = node(&authority);
+    let issued = authority.issue(&subject(Role::Admin), long()).unwrap();
+    let (_endpoint, connection) =
+        dial_raw(&authority, Some(&issued), b"dynamo-look/6", node.local_addr()).await.unwrap();
+    let closed = connection.closed().await.to_string();
+    assert!(closed.contains("speaks protocol 6") && closed.contains("upgrade it to release 0.7"), "{closed}");
+    assert!(node.next_turned_away().await.unwrap().identity.is_some(), "the log names the program");
+}
+
+#[tokio::test]
+async fn a_node_of_a_retired_protocol_is_not_reported_as_a_certificate_problem() {
+    let authority = authority(1);
+    let old =
+        fixture::raw_server(&authority.issue(&subject(Role::Node), long()).unwrap(), Protocol::numbered(6));
+    let addr = old.local_addr().unwrap();
+    let error = tool(&authority, Role::Admin).dial(addr, Plane::Status).await.unwrap_err();
+    assert_eq!(error, LinkError::Incompatible { addr });
+    assert!(error.to_string().contains("upgrade that node to 0.7"), "{error}");
+}
+
+#[tokio::test]
 async fn a_certificate_of_another_authority_is_refused_by_either_end() {
     let ours = authority(1);
     let theirs = authority(1);
@@ -296,12 +319,13 @@ async fn client_verifies_server_role_and_cluster() {
         ("dynamo://00000000000000000000000000000001/admin/a", "has the role admin, not node"),
         ("dynamo://00000000000000000000000000000002/node/0000000000000001/n", "it belongs to cluster"),
     ] {
-        let impostor = fixture::raw_server(&forged(&authority, &[uri]));
+        let impostor = fixture::raw_server(&forged(&authority, &[uri]), Protocol::NEWEST);
         let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
         assert!(matches!(&error, LinkError::WrongPeer { reason, .. } if reason.contains(message)), "{error}");
     }
     // A real admin certificate is not valid as a server certificate.
-    let impostor = fixture::raw_server(&authority.issue(&subject(Role::Admin), long()).unwrap());
+    let impostor =
+        fixture::raw_server(&authority.issue(&subject(Role::Admin), long()).unwrap(), Protocol::NEWEST);
     let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
     assert!(matches!(error, LinkError::NotAuthorised { by: By::Us, .. }), "{error}");
 }

@@ -160,7 +160,7 @@ pub(crate) async fn dial_raw(
 }
 
 /// A raw QUIC server that presents the given certificate and accepts every client.
-pub(crate) fn raw_server(issued: &Issued) -> quinn::Endpoint {
+pub(crate) fn raw_server(issued: &Issued, protocol: Protocol) -> quinn::Endpoint {
     let (chain, key) = chain_and_key(issued);
     let mut tls = rustls::ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -168,7 +168,7 @@ pub(crate) fn raw_server(issued: &Issued) -> quinn::Endpoint {
         .with_no_client_auth()
         .with_single_cert(chain, key)
         .unwrap();
-    tls.alpn_protocols = Plane::ALL.map(|plane| plane.alpn(Protocol::NEWEST)).to_vec();
+    tls.alpn_protocols = Plane::ALL.map(|plane| plane.alpn(protocol)).to_vec();
     let crypto = quinn::crypto::rustls::QuicServerConfig::try_from(tls).unwrap();
     let config = quinn::ServerConfig::with_crypto(Arc::new(crypto));
     let endpoint = quinn::Endpoint::server(config, loopback()).unwrap();
