@@ -19,9 +19,7 @@
 
 #![warn(missing_docs)]
 
-#[doc(hidden)]
 pub mod balance;
-#[doc(hidden)]
 pub mod compat;
 pub mod context;
 pub mod error;
@@ -31,14 +29,9 @@ pub mod level;
 pub mod map;
 pub mod quantity;
 pub mod quorum;
-#[doc(hidden)]
 pub mod redis;
-#[doc(hidden)]
 pub mod risk;
 pub mod sent_once;
 pub mod text;
 pub mod token;
 pub mod wire;
-
-#[doc(hidden)]
-pub use compat::order;

@@ -49,17 +49,14 @@ impl fmt::Debug for Token {
 
 /// log2 of the number of Merkle leaves, which is the same for every Q (rule P15). 2^18 leaves take 4 MiB, and
 /// have 38 keys each at ten million keys. A partition's leaves are contiguous, like its rows.
-#[doc(hidden)]
 pub const LEAF_BITS: u32 = 18;
 
 /// The leaf that a token falls into.
-#[doc(hidden)]
 pub fn leaf_of(token: Token) -> u32 {
     u32::try_from(token.0 >> (u128::BITS - LEAF_BITS)).unwrap_or(u32::MAX)
 }
 
 /// The first and the last token of a leaf.
-#[doc(hidden)]
 pub fn leaf_ends(leaf: u32) -> (Token, Token) {
     let first = u128::from(leaf) << (u128::BITS - LEAF_BITS);
     (Token(first), Token(first | (u128::MAX >> LEAF_BITS)))

@@ -41,13 +41,16 @@ pub enum Measure {
 }
 
 impl Measure {
+    /// All measures.
     pub const ALL: [Self; 3] = [Self::Served, Self::Coordinated, Self::Stored];
 }
 
 /// A member of the final ring.
 #[derive(Debug, Clone)]
 pub struct Node {
+    /// The node id.
     pub id: NodeId,
+    /// Its zone in the final ring.
     pub zone: Name,
     /// Its part of the load, relative to the others'.
     pub share: u64,
@@ -71,12 +74,15 @@ pub struct Pinned {
 /// Replica lists and loads are indexed by partition.
 #[derive(Debug, Clone, Copy)]
 pub struct Input<'a> {
+    /// The members of the final ring.
     pub nodes: &'a [Node],
     /// Where the data is. Moves are counted from here.
     pub current: &'a [Vec<NodeId>],
     /// The ring to improve. No list's zone spread gets worse.
     pub start: &'a [Vec<NodeId>],
+    /// What each partition costs.
     pub load: &'a [PartitionLoad],
+    /// Load that a node coordinates for its own clients.
     pub pinned: &'a BTreeMap<(PartitionId, NodeId), Pinned>,
     /// What to balance.
     pub measures: &'a [Measure],
@@ -113,8 +119,11 @@ fn rounded(value: f64) -> u64 {
 /// The loads are in the order of [`Input::nodes`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Outcome {
+    /// The new replica lists, by partition.
     pub lists: Vec<Vec<NodeId>>,
+    /// The loads on the starting ring.
     pub before: Vec<NodeLoad>,
+    /// The loads on the new ring.
     pub after: Vec<NodeLoad>,
     /// The measures whose peak is still beyond the noise.
     pub uneven: Vec<Measure>,

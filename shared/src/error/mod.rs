@@ -215,13 +215,11 @@ pub enum Outcome {
 
 impl Failure {
     /// A refusal that changed nothing, with a code that has no variant.
-    #[doc(hidden)]
     pub fn refusal(code: ErrorCode, message: &str) -> Self {
         compat::error::refusal(code, message)
     }
 
     /// An overload with its cause.
-    #[doc(hidden)]
     pub fn busy(node: &str, cause: impl std::fmt::Display) -> Self {
         compat::error::busy(node, cause)
     }

@@ -16,7 +16,6 @@ use crate::key::Key;
 /// A deletion of many keys that a tool reports. Nodes see only its single deletes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct MassDeletion {
     /// The bucket.
     pub bucket: Name,
@@ -26,7 +25,6 @@ pub struct MassDeletion {
     pub keys: u64,
 }
 
-#[doc(hidden)]
 impl MassDeletion {
     /// Describes a deletion.
     pub fn new(bucket: Name, prefix: Option<Key>, keys: u64) -> Self {
@@ -36,7 +34,6 @@ impl MassDeletion {
 
 /// A resolution of many conflicts that a tool reports. Nodes see only its single writes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct BulkResolve {
     /// The bucket.
     pub bucket: Name,

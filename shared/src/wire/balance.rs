@@ -42,6 +42,7 @@ pub struct PartitionTraffic {
 }
 
 impl PartitionTraffic {
+    /// Adds the counts of `other`.
     pub fn absorb(&mut self, other: Self) {
         self.requests = self.requests.saturating_add(other.requests);
         self.responses = self.responses.saturating_add(other.responses);
@@ -53,10 +54,13 @@ impl PartitionTraffic {
 /// The requests for a key, estimated from a sample.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyTraffic {
+    /// The key's bucket.
     pub bucket: BucketId,
+    /// The token of the whole key.
     pub token: Token,
     /// The first 128 bytes.
     pub key: Bytes,
+    /// The estimated number of requests.
     pub requests: u64,
     /// The clients that sent most of them.
     pub clients: Vec<(ClientId, u64)>,
@@ -65,6 +69,7 @@ pub struct KeyTraffic {
 /// The load of a partition in the whole cluster, over one window.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionLoad {
+    /// Client requests.
     pub requests: u64,
     /// The responses of all replicas to those requests.
     pub responses: u64,
@@ -75,6 +80,7 @@ pub struct PartitionLoad {
 /// A ring change that names the owners of some partitions. It applies after the plan's other changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reassignment {
+    /// The partitions that get new owners.
     pub lists: Vec<Assignment>,
     /// The load of every partition, which later plans keep balanced. Empty for a move by hand.
     pub load: Vec<PartitionLoad>,
@@ -84,6 +90,7 @@ pub struct Reassignment {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Assignment {
+    /// The partition.
     pub partition: PartitionId,
     /// The primary comes first.
     pub owners: Vec<Name>,
@@ -108,7 +115,10 @@ impl fmt::Display for Reassignment {
 pub struct StagedReassignment {
     /// Its number among all staged changes.
     pub number: u64,
+    /// The change.
     pub change: Reassignment,
+    /// The administrator who staged it.
     pub author: Author,
+    /// When it was staged, in Unix milliseconds.
     pub staged_ms: u64,
 }

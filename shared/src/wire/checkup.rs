@@ -53,18 +53,18 @@ pub struct RepeatedWarning {
 }
 
 /// Why a node exits during its start, is still waiting, or may be killed before it serves.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartFailure {
+    /// The error, or what the node waits for.
     pub cause: String,
     /// What to try.
     pub hint: String,
 }
 
 /// A [`StartFailure`] that a peer has received.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReceivedStartFailure {
+    /// What the node reported.
     pub failure: StartFailure,
     /// The time since it arrived.
     pub age_ms: u64,

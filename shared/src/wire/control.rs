@@ -78,7 +78,6 @@ pub enum Query {
     /// Previews the plan of the staged changes and these.
     Plan(PlanQuery),
     /// Adds a deletion that is about to start to the audit log. Client certificates may send it.
-    #[doc(hidden)]
     DeletionStarting(#[serde(with = "MessageSince::<4>")] MassDeletion),
     /// The node's identity. Available before the node has joined a cluster.
     #[serde(with = "UnitSince::<4>")]
@@ -143,51 +142,40 @@ pub enum Query {
     #[serde(with = "UnitSince::<4>")]
     Buckets,
     /// The node's load by partition.
-    #[doc(hidden)]
     Load {
         /// How far to look back, at most.
         #[serde(with = "MessageSince::<4>")]
         seconds: u32,
     },
     /// The public key for the node's next certificate. It stays the same until that is installed or the node restarts.
-    #[doc(hidden)]
     #[serde(with = "UnitSince::<4>")]
     Renewal,
     /// What cluster files have declared.
-    #[doc(hidden)]
     #[serde(with = "UnitSince::<5>")]
     Declarations,
     /// Runs the node's start-up checks on its files as they are now, without side effects.
-    #[doc(hidden)]
     #[serde(with = "UnitSince::<5>")]
     StartCheck,
     /// The warnings and errors that keep repeating in the node's log.
-    #[doc(hidden)]
     #[serde(with = "UnitSince::<5>")]
     Warnings,
     /// The latest results and notes in the node's audit log. The response is a [`Report::Audit`].
-    #[doc(hidden)]
     #[serde(with = "UnitSince::<5>")]
     AuditTail,
     /// Adds a bulk resolve that is about to start to the audit log. Client certificates may send it.
-    #[doc(hidden)]
     ResolveStarting(#[serde(with = "MessageSince::<6>")] BulkResolve),
     /// Like [`Query::Map`], but a node that has been removed responds too.
-    #[doc(hidden)]
     #[serde(with = "UnitSince::<7>")]
     StoredMap,
     /// The live records in this node's own store and hints, without a quorum. A node that has been removed responds too.
-    #[doc(hidden)]
     StoredRecords(#[serde(with = "MessageSince::<7>")] RecordScan),
     /// How the node has served its own clients.
-    #[doc(hidden)]
     Service {
         /// How far to look back, at most.
         #[serde(with = "MessageSince::<7>")]
         seconds: u32,
     },
     /// Tells the node why the sender, another node, cannot start. The response is a [`Report::Recorded`].
-    #[doc(hidden)]
     CannotStart(#[serde(with = "MessageSince::<7>")] StartFailure),
 }
 
@@ -258,25 +246,18 @@ pub enum Report {
     /// The response to [`Query::Buckets`].
     Buckets(#[serde(with = "MessageSince::<4>")] BTreeMap<BucketId, BucketConfig>),
     /// The response to [`Query::Load`].
-    #[doc(hidden)]
     Load(#[serde(with = "MessageSince::<4>")] LoadReport),
     /// The response to [`Query::Renewal`].
-    #[doc(hidden)]
     Renewal(#[serde(with = "MessageSince::<4>")] RenewalRequest),
     /// The response to [`Query::Declarations`].
-    #[doc(hidden)]
     Declarations(#[serde(with = "MessageSince::<5>")] Declarations),
     /// The response to [`Query::StartCheck`].
-    #[doc(hidden)]
     StartCheck(#[serde(with = "MessageSince::<5>")] StartCheck),
     /// The response to [`Query::Warnings`].
-    #[doc(hidden)]
     Warnings(#[serde(with = "MessageSince::<5>")] Vec<RepeatedWarning>),
     /// The response to [`Query::StoredRecords`]. A corrupt record has no value.
-    #[doc(hidden)]
     StoredRecords(#[serde(with = "MessageSince::<7>")] RecordPage),
     /// The response to [`Query::Service`].
-    #[doc(hidden)]
     Service(#[serde(with = "MessageSince::<7>")] ServiceReport),
 }
 
@@ -284,7 +265,6 @@ pub enum Report {
 pub type QueryResult = Result<Report, Failure>;
 
 /// The contents of one kind of [`Report`].
-#[doc(hidden)]
 pub trait FromReport: Sized + Send + 'static {
     /// `None` if the report is of another kind.
     fn from_report(report: Report) -> Option<Self>;
@@ -469,10 +449,8 @@ pub enum Command {
     /// Revokes the access token with this name.
     RevokeToken(#[serde(with = "MessageSince::<4>")] Name),
     /// Makes the node store and use this PEM certificate, with the key of [`Query::Renewal`].
-    #[doc(hidden)]
     InstallCertificate(#[serde(with = "MessageSince::<4>")] String),
     /// Replaces the record of what cluster files have declared.
-    #[doc(hidden)]
     Declare(#[serde(with = "MessageSince::<5>")] Declarations),
     /// Like [`Command::Init`], with [`ClusterConfig::local_quorums`].
     InitLocalQuorums(#[serde(with = "MessageSince::<5>")] Init),
@@ -480,7 +458,6 @@ pub enum Command {
 
 impl Command {
     /// Stages changes of members and of the replication factor.
-    #[doc(hidden)]
     pub fn stage(changes: Vec<Change>, replicas: Option<u8>) -> Self {
         Self::Stage(PlanQuery::new(changes, replicas))
     }

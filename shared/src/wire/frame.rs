@@ -19,11 +19,9 @@ const KIND_AND_CORRELATION_BYTES: usize = 1 + 8;
 pub const PAYLOAD_BYTES_MAX: usize = 4 * VALUE_BYTES_MAX + 64 * KEY_BYTES_MAX;
 
 /// The largest payload that is sent in order with other short ones. Larger ones have their own stream.
-#[doc(hidden)]
 pub const SHORT_PAYLOAD_BYTES_MAX: usize = 64 * 1024;
 
 /// The priority of a message between nodes, the highest first.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Traffic {
     /// Reads, votes, acknowledgements and membership.

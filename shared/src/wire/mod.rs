@@ -7,9 +7,7 @@ pub mod access;
 pub mod admin;
 pub mod audit;
 pub mod background;
-#[doc(hidden)]
 pub mod balance;
-#[doc(hidden)]
 pub mod checkup;
 pub mod client;
 pub mod clients;
@@ -17,7 +15,6 @@ pub mod cluster;
 pub mod conditional;
 pub mod conflict;
 pub mod control;
-#[doc(hidden)]
 mod feature;
 pub mod frame;
 pub mod hint;
@@ -31,7 +28,6 @@ pub mod repair;
 pub mod replication;
 pub mod rpc;
 pub mod scan;
-#[doc(hidden)]
 pub mod service;
 pub mod settings;
 pub mod slowlog;
@@ -49,7 +45,6 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-#[doc(hidden)]
 pub use feature::Feature;
 pub use protocol::{Never, Protocol};
 

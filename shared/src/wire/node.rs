@@ -93,23 +93,18 @@ pub struct NodeReport {
     #[serde(default, with = "InfoSince::<4>")]
     pub vitals: Option<Box<Vitals>>,
     /// Operations that failed and have not succeeded since.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub failing: Vec<FailingOperation>,
     /// What the node offers to applications: its open gateway ports, and the settings that change their behaviour.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub services: BTreeMap<String, String>,
     /// The validity of the node's certificate.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub certificate: Option<ValidityPeriod>,
     /// The validity of the gateway's certificate, if it has its own.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub gateway_certificate: Option<ValidityPeriod>,
     /// The fullest of the sets and maps that are near a limit.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub large_collections: Vec<LargeCollection>,
     /// With local quorums: the node refuses data requests, because its site is being added or removed.
@@ -133,14 +128,19 @@ pub struct NodeReport {
 }
 
 /// A set or map, and the limits of its bucket.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LargeCollection {
+    /// The bucket.
     pub bucket: BucketId,
+    /// The key.
     pub key: Key,
+    /// The number of members or fields.
     pub entries: u64,
+    /// The limit on `entries`.
     pub entries_max: u64,
+    /// Their total size.
     pub bytes: u64,
+    /// The limit on `bytes`.
     pub bytes_max: u64,
 }
 
@@ -150,13 +150,13 @@ impl LargeCollection {
         self.entries_percent().max(self.bytes.saturating_mul(100) / self.bytes_max.max(1))
     }
 
+    /// How full it is, by its number of entries.
     pub fn entries_percent(&self) -> u64 {
         self.entries.saturating_mul(100) / self.entries_max.max(1)
     }
 }
 
 /// An operation whose last attempt failed.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailingOperation {
     /// Completes "the node cannot ...".
@@ -172,10 +172,11 @@ pub struct FailingOperation {
 }
 
 /// When a certificate is valid.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ValidityPeriod {
+    /// The start of validity.
     pub since_ms: u64,
+    /// The expiry time.
     pub until_ms: u64,
 }
 
@@ -185,6 +186,7 @@ impl ValidityPeriod {
         Self { since_ms: not_before.saturating_mul(1000), until_ms: not_after.saturating_mul(1000) }
     }
 
+    /// The length of the period.
     pub fn lifetime_ms(self) -> u64 {
         self.until_ms.saturating_sub(self.since_ms)
     }
@@ -201,7 +203,6 @@ impl ValidityPeriod {
 }
 
 /// What a CA needs to renew a node's certificate. The private key stays on the node.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RenewalRequest {
     /// The certificate in use.
@@ -319,7 +320,6 @@ pub struct PeerLink {
     #[serde(default, with = "InfoSince::<5>")]
     pub hinted_ms: u64,
     /// Why the peer cannot start, unless it has sent a message since it reported that.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<7>")]
     pub start_failure: Option<Box<ReceivedStartFailure>>,
 }

@@ -67,13 +67,11 @@ impl Operation {
     }
 
     /// The progress that every tool shows, in thousandths. `None` if no partition moves.
-    #[doc(hidden)]
     pub fn progress_permille(&self) -> Option<u64> {
         (u64::from(self.partitions_done()) * 1000).checked_div(self.partitions.into())
     }
 
     /// The number of partitions that need no further transfer. In a cancellation, those that need not move back.
-    #[doc(hidden)]
     pub fn partitions_done(&self) -> u32 {
         if matches!(self.state, OperationState::Cancelling | OperationState::Cancelled) {
             // One that is moving back also counts as settled.

@@ -25,7 +25,6 @@ pub struct ReplicationReport {
     /// The change of N in each running or remembered operation that has one.
     pub operations: BTreeMap<OperationId, ReplicasChange>,
     /// The staged changes of partitions' owners.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub reassignments: Vec<StagedReassignment>,
     /// Whether N, R and W apply within each zone.
@@ -95,15 +94,12 @@ pub struct PlanQuery {
     /// A replication factor, which takes the place of a staged one.
     pub replicas: Option<u8>,
     /// Changes of partitions' owners.
-    #[doc(hidden)]
     #[serde(default, with = "DemandSince::<4>")]
     pub reassignments: Vec<Reassignment>,
     /// Previews the plan as it would be with local quorums. Staging ignores it.
-    #[doc(hidden)]
     #[serde(default, with = "DemandSince::<5>")]
     pub assumes_local_quorums: bool,
     /// Asks for the plan to commit without a majority. Older nodes return the staged one.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<6>")]
     pub is_override: bool,
 }
@@ -115,13 +111,11 @@ impl PlanQuery {
     }
 
     /// Creates a query for the plan to commit without a majority.
-    #[doc(hidden)]
     pub fn overriding() -> Self {
         Self { is_override: true, ..Self::default() }
     }
 
     /// Creates a query for one change of partitions' owners.
-    #[doc(hidden)]
     pub fn reassigning(change: Reassignment) -> Self {
         Self { reassignments: vec![change], ..Self::default() }
     }

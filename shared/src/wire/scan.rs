@@ -95,11 +95,9 @@ pub struct RecordScan {
     pub majority: bool,
     /// Only keys in these ascending, inclusive ranges of Merkle leaves; empty means all. A cluster before protocol 4 returns the
     /// other keys too.
-    #[doc(hidden)]
     #[serde(with = "InfoSince::<4>")]
     pub leaves: Vec<(u32, u32)>,
     /// Whether a request for digests also wants those of the Merkle leaves.
-    #[doc(hidden)]
     #[serde(with = "InfoSince::<4>")]
     pub wants_leaf_digests: bool,
 }
@@ -184,7 +182,6 @@ impl Digest {
 }
 
 /// The state of adjacent Merkle leaves, according to the members that a scan of records would read.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LeafDigests {
@@ -209,7 +206,6 @@ pub struct DigestPage {
     /// The first token of the next page; `None` at the end of the range.
     pub next: Option<Token>,
     /// In ring order, if they were requested. They may leave gaps.
-    #[doc(hidden)]
     #[serde(with = "InfoSince::<4>")]
     pub leaves: Vec<LeafDigests>,
 }

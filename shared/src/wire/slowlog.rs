@@ -20,7 +20,6 @@ pub struct Timing {
     /// The node that the request was forwarded to, if it was.
     pub forwarded_to: Option<NodeId>,
     /// The rows and digests that replicas sent for a scan, or an update's share of its collection's entries.
-    #[doc(hidden)]
     #[serde(default, with = "InfoSince::<5>")]
     pub merged_items: u32,
 }

@@ -21,11 +21,9 @@ pub const COLLECTION_ENTRIES_MAX: u64 = 4_096;
 pub const COLLECTION_BYTES_MAX: u64 = 256 << 10;
 
 /// The highest entry limit of a bucket. Every update rewrites and replicates the whole collection.
-#[doc(hidden)]
 pub const COLLECTION_ENTRIES_CEILING: u64 = 32_768;
 
 /// The highest size limit of a bucket's collections.
-#[doc(hidden)]
 pub const COLLECTION_BYTES_CEILING: u64 = 1 << 20;
 
 /// How far additions may grow the sets and maps of a bucket. `None` is the default.
@@ -38,14 +36,16 @@ pub struct CollectionLimits {
     pub bytes: Option<u64>,
 }
 
-#[doc(hidden)]
 impl CollectionLimits {
+    /// The limits of a bucket that sets none.
     pub const DEFAULT: Self = Self::new(None, None);
 
+    /// Creates limits.
     pub const fn new(entries: Option<u64>, bytes: Option<u64>) -> Self {
         Self { entries, bytes }
     }
 
+    /// The entry limit in effect.
     pub fn entries_max(self) -> u64 {
         self.entries.unwrap_or(COLLECTION_ENTRIES_MAX)
     }

@@ -118,7 +118,6 @@ impl Operation {
     }
 
     /// Whether it is an unconditional SET, a DEL or a GETEX, which stay available without a majority.
-    #[doc(hidden)]
     pub fn is_plain_write(&self) -> bool {
         match self {
             Self::Set { condition: SetCondition::Always, returns_old: false, .. } | Self::Delete => true,

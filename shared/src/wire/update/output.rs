@@ -107,7 +107,6 @@ pub enum OperationError {
 
 impl OperationError {
     /// Whether the operation is valid, but its result is more than the bucket can hold.
-    #[doc(hidden)]
     pub fn is_limit(self) -> bool {
         matches!(
             self,
