@@ -59,7 +59,7 @@ impl Administrator {
         self.bootstrap(address, &Command::Init(init)).await
     }
 
-    /// Like [`Self::init`], but N, R and W apply within each zone. Every member needs release 0.5.
+    /// Like [`Self::init`], but N, R and W apply within each zone.
     pub async fn init_local_quorums(&self, address: SocketAddr, init: Init) -> Result<u64, ClientError> {
         self.bootstrap(address, &Command::InitLocalQuorums(init)).await
     }
@@ -72,7 +72,7 @@ impl Administrator {
     }
 
     /// Stages changes of members and of the replication factor, all or none, and returns [`Done::Staged`]. A
-    /// replication factor needs protocol 3, and takes the last of the returned numbers.
+    /// replication factor takes the last of the returned numbers.
     pub async fn stage(&self, addresses: &[SocketAddr], changes: PlanQuery) -> Result<Done, ClientError> {
         self.command(addresses, &Command::Stage(changes)).await
     }

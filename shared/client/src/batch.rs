@@ -1,7 +1,7 @@
 //! Many reads or writes in few requests.
 //!
 //! A batch is only the first attempt. An item that fails in it is retried alone under the same request id, so it has the guarantees
-//! and the errors of a single request. Nodes before release 0.3 get every item that way.
+//! and the errors of a single request.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -10,9 +10,8 @@ use dynamo_types::compat;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::admin::Done;
 use dynamo_types::wire::control::{Command, FromReport, Query};
-use dynamo_types::wire::protocol::{TooOld, decode_from, encode_for};
+use dynamo_types::wire::protocol::{TooOld, decode_from};
 use dynamo_types::wire::{Plane, Protocol};
-use futures_util::future::{OptionFuture, join};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
@@ -114,16 +113,7 @@ impl Channel {
         query: &Query,
     ) -> Result<T, ChannelError> {
         let call = self.connect(address).await?;
-        let send = |query| call.send(move |protocol| compat::encode_query(protocol, query));
-        let split = compat::split_query(call.connection.protocol(), query);
-        let report = match &split {
-            None => send(query).await?,
-            Some((base, rest)) => {
-                let base = call.send(|protocol| encode_for(protocol, base));
-                let (base, rest) = join(base, OptionFuture::from(rest.as_ref().map(send))).await;
-                compat::join_reports(query, base?, rest.transpose()?)
-            }
-        };
+        let report = call.send(|protocol| compat::encode_query(protocol, query)).await?;
         T::from_report(report).ok_or_else(|| ChannelError::mismatched_response(address))
     }
 
@@ -131,7 +121,7 @@ impl Channel {
         self.connect(address).await?.send(|protocol| compat::encode_command(protocol, command)).await
     }
 
-    pub(crate) async fn connect(&self, address: SocketAddr) -> Result<Call, ChannelError> {
+    async fn connect(&self, address: SocketAddr) -> Result<Call, ChannelError> {
         let deadline = deadline_after(self.timeout);
         match self.pool.connection(address, self.plane, deadline).await {
             Ok(connection) => Ok(Call { address, connection, deadline }),
@@ -144,7 +134,7 @@ impl Channel {
 }
 
 /// A connection, and the deadline of the request that it was opened for.
-pub(crate) struct Call {
+struct Call {
     address: SocketAddr,
     connection: Connection,
     deadline: Instant,
@@ -152,7 +142,7 @@ pub(crate) struct Call {
 
 impl Call {
     /// Fails on a connection error or if the node rejects the request.
-    pub(crate) async fn send<A: DeserializeOwned>(
+    async fn send<A: DeserializeOwned>(
         &self,
         encode: impl FnOnce(Protocol) -> Result<Bytes, TooOld>,
     ) -> Result<A, ChannelError> {

@@ -239,7 +239,7 @@ impl Client {
     /// Rewrites an existing version, as a restore does. A `value` of `None` writes a tombstone.
     ///
     /// It replaces only the versions that the context covers. Under last-writer-wins it keeps its original
-    /// timestamp, so it loses to newer writes. Nodes older than release 0.3 treat it as an ordinary write.
+    /// timestamp, so it loses to newer writes.
     pub async fn put_backdated(
         &self,
         bucket: &Name,

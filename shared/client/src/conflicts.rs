@@ -21,10 +21,6 @@ use tokio::task::JoinSet;
 use crate::error::ClientError;
 use crate::status::Observer;
 
-/// The name of [`NodeConflicts`] in release 0.1.
-#[deprecated(note = "renamed to `NodeConflicts`")]
-pub type Told = NodeConflicts;
-
 /// A key with siblings, merged from the nodes' reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownConflict {

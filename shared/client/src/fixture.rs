@@ -13,11 +13,11 @@ use dynamo_types::id::{Name, NodeId};
 use dynamo_types::key::Key;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::token::Token;
+use dynamo_types::wire::Plane;
 use dynamo_types::wire::admin::AdminResult;
 use dynamo_types::wire::control::{Command, Query, QueryResult};
 use dynamo_types::wire::protocol::{decode_from, encode_for};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
-use dynamo_types::wire::{Plane, Protocol};
 use serde::Serialize;
 
 use crate::client::Client;
@@ -91,11 +91,6 @@ fn credentials(authority: &Authority, subject: &Subject) -> Credentials {
 impl Fixture {
     /// Starts `count` nodes that serve the cluster map and fail all other requests.
     pub(crate) fn of(count: usize) -> Self {
-        Self::with_protocol(Protocol::NEWEST, count)
-    }
-
-    /// Like [`Self::of`], with nodes limited to `protocol_max`.
-    pub(crate) fn with_protocol(protocol_max: Protocol, count: usize) -> Self {
         let authority =
             Authority::create(sample::CLUSTER, Window::days_from(Clock::system().now(), 1)).unwrap();
         let endpoints: Vec<Endpoint> = (1..=count)
@@ -103,9 +98,8 @@ impl Fixture {
                 let name = format!("n{number}").parse().unwrap();
                 let subject = Subject::Node { node: NodeId(number as u64), name };
                 let own = credentials(&authority, &subject);
-                let settings =
-                    dynamo_transport::Settings { protocol_max, ..dynamo_transport::Settings::default() };
-                Endpoint::bind(([127, 0, 0, 1], 0).into(), &own, settings).unwrap()
+                Endpoint::bind(([127, 0, 0, 1], 0).into(), &own, dynamo_transport::Settings::default())
+                    .unwrap()
             })
             .collect();
         let ports: Vec<u16> = endpoints.iter().map(|endpoint| endpoint.local_addr().port()).collect();
@@ -213,11 +207,9 @@ async fn serve_connection(connection: Connection, number: usize, shared: Arc<Sha
                 }
             }
             Plane::Status => {
-                let (query, format) = decode_query(protocol, &payload).unwrap();
-                match (shared.look.lock().unwrap())(number, query) {
-                    Some(result) => responder.answer(format.encode(protocol, result).unwrap()),
-                    None => shared.unanswered.lock().unwrap().push(responder),
-                }
+                let (query, _) = decode_query(protocol, &payload).unwrap();
+                let answer = (shared.look.lock().unwrap())(number, query);
+                shared.send(answer, responder);
             }
             _ => {
                 let answer =

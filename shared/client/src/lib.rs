@@ -76,7 +76,6 @@ mod channel;
 pub mod client;
 pub mod clients;
 mod clock;
-mod compat;
 pub mod conditional;
 pub mod conflicts;
 pub mod error;
@@ -119,7 +118,7 @@ pub use conditional::{Conditional, ConditionalOptions};
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
 pub use error::{Attempt, AttemptError, Attempts, ClientError};
 pub use keys::{KeyStream, PartitionMissing, ScanOptions};
-pub use options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
+pub use options::{DeleteOptions, GetOptions, PutOptions, UpdateOptions};
 pub use profile::{Pair, Profile, ProfileError, Profiles};
 pub use settings::Settings;
 pub use status::{Answers, Observer};
@@ -135,13 +134,11 @@ pub use dynamo_types::key::{Key, KeyLength, Value};
 pub use dynamo_types::level::Durability;
 pub use dynamo_types::map::{Bucket, ClusterMap, ConflictPolicy};
 pub use dynamo_types::token::PartitionId;
-pub use dynamo_types::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
+pub use dynamo_types::wire::client::{ClockEntry, Got, Sibling, Written};
 pub use dynamo_types::wire::conflict::Circumstances;
 pub use dynamo_types::wire::trace::Trace;
 // Monitoring and administration use most other types of these two crates.
 pub use dynamo_types::wire::rpc::Origin;
-#[expect(deprecated, reason = "programs of release 0.1 find them here")]
-pub use {conflicts::Told, status::Looker};
 pub use {dynamo_transport as transport, dynamo_types as shared};
 
 /// Compiles the manual's example as a doctest.

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use dynamo_types::context::Context;
-use dynamo_types::key::Key;
 use dynamo_types::level::Durability;
 
 /// Options for [`Client::get`](crate::Client::get).
@@ -65,15 +63,4 @@ impl Default for UpdateOptions {
     fn default() -> Self {
         Self { get: GetOptions::default(), put: PutOptions::default(), rounds_max: 8 }
     }
-}
-
-/// Which keys to list.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct KeysOptions {
-    /// Only keys with this prefix.
-    pub prefix: Bytes,
-    /// Only keys that come after this one on the ring.
-    pub after: Option<Key>,
-    /// The timeout for each page. The listing as a whole has none.
-    pub timeout: Option<Duration>,
 }

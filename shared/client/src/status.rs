@@ -23,8 +23,6 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{timeout, timeout_at};
 
 use crate::channel::{Channel, ChannelError};
-#[expect(deprecated, reason = "its released path")]
-pub use crate::compat::requests::Looker;
 use crate::error::ClientError;
 use crate::profile::Profile;
 use crate::request::call::deadline_after;
@@ -96,11 +94,6 @@ impl Observer {
     /// A page of a node's per-second metrics, with a cursor for the next.
     pub async fn telemetry(&self, address: SocketAddr, since: Since) -> Result<Page, ClientError> {
         self.fetch(address, &Query::Telemetry(since)).await
-    }
-
-    /// The expiry of a node's certificate, in Unix seconds. Connects if necessary.
-    pub async fn certificate_until(&self, address: SocketAddr) -> Option<u64> {
-        self.identity(address).await.map(|identity| identity.not_after)
     }
 
     /// The identity in a node's certificate. Connects if necessary.
@@ -205,7 +198,7 @@ impl Observer {
         self.fetch_any(addresses, &Query::Plan(PlanQuery::new(changes, None))).await
     }
 
-    /// Like [`Self::plan_of_any`], but can override the staged replication factor, which requires protocol 3.
+    /// Like [`Self::plan_of_any`], but can override the staged replication factor.
     pub async fn preview_of_any(
         &self,
         addresses: &[SocketAddr],
@@ -214,7 +207,7 @@ impl Observer {
         self.fetch_any(addresses, &Query::Plan(query)).await
     }
 
-    /// The replication factor and its changes, from the first node that responds. Needs release 0.3 or later.
+    /// The replication factor and its changes, from the first node that responds.
     pub async fn replication_of_any(
         &self,
         addresses: &[SocketAddr],
@@ -376,11 +369,10 @@ mod tests {
                 observer.find_map().await.err(),
                 observer.newest_cluster(nodes).await.err(),
                 observer.ring_of_any(nodes).await.err(),
-                observer.status_of_all(nodes).await.remove(0).1.err(),
-                observer.ask_all(nodes, &dynamo_types::wire::look::Look::Map).await.remove(0).1.err(),
+                observer.map_of_all(nodes).await.remove(0).1.err(),
             ]
         });
-        assert_eq!(errors.await.unwrap().map(|error| error.unwrap().code()), ["waiting"; 5]);
+        assert_eq!(errors.await.unwrap().map(|error| error.unwrap().code()), ["waiting"; 4]);
     }
 
     #[tokio::test]

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use dynamo_client::{Client, KeysOptions, PutOptions};
+use dynamo_client::{Client, PutOptions, ScanOptions};
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};
 use futures_util::future::try_join_all;
@@ -90,7 +90,7 @@ fn lines_with_keys(text: &str) -> usize {
 }
 
 async fn list(client: &Client, bucket: &Name) -> Result<usize, BoxError> {
-    let mut keys = client.keys(bucket, &KeysOptions::default()).await?;
+    let mut keys = client.scan(bucket, &ScanOptions::default()).await?;
     let mut count = 0;
     while let Some(key) = keys.next().await {
         key.map_err(|missing| format!("{missing:?}"))?;

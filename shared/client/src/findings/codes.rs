@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-pub use crate::compat::findings::Code;
 use crate::suggest::near_text;
 
 macro_rules! checks {
@@ -265,7 +264,7 @@ checks! {
         "Fix the cause that the sample message names. The application's log has the full error.";
     StaleBackup "stale-backup":
         "Backups have stopped, or the last one is older than the `backup-age` threshold.",
-        "Check the job that runs `dynamo-ctl backup create`. Tools before release 0.3 do not report their backups.",
+        "Check the job that runs `dynamo-ctl backup create`.",
         "Fix the job and take a backup, or set the `backup-age` threshold to match your schedule.";
     ReplicationFactor "replication-factor":
         "The replication factor is too low, or there are fewer members than it needs. At 1, a lost disk loses data however many nodes there are.",
@@ -351,15 +350,11 @@ impl FromStr for Check {
     type Err = NotACode;
 
     fn from_str(name: &str) -> Result<Self, NotACode> {
-        find_code(Self::ALL, name)
+        Self::ALL.iter().copied().find(|code| code.as_str() == name).ok_or_else(|| {
+            let near = near_text(name, Self::ALL.iter().map(ToString::to_string));
+            NotACode { name: name.to_owned(), near: near.into_iter().next() }
+        })
     }
-}
-
-pub(crate) fn find_code<T: Copy + ToString>(all: &[T], name: &str) -> Result<T, NotACode> {
-    all.iter().copied().find(|code| code.to_string() == name).ok_or_else(|| {
-        let near = near_text(name, all.iter().map(ToString::to_string));
-        NotACode { name: name.to_owned(), near: near.into_iter().next() }
-    })
 }
 
 /// An unknown finding code.

@@ -8,9 +8,6 @@ use dynamo_types::wire::cluster::Revoked;
 use dynamo_types::wire::telemetry::Sample;
 use dynamo_types::wire::vitals::{DiskReading, Machine};
 
-#[expect(deprecated, reason = "the released path of `Told`")]
-pub use crate::compat::facts::{Facts, NodeFacts, SelfReport, Told};
-
 /// Information about a member from its peers and its earlier responses.
 #[derive(Debug, Clone, Default)]
 pub struct Background {

@@ -1,8 +1,7 @@
 //! Cluster diagnostics, shared by `status`, `health`, `doctor` and `dynamo-top`.
 //!
 //! The rules are pure functions of one snapshot of the cluster. Each finding is a [`Diagnosis`] whose kind is a
-//! [`Check`], and [`Criteria`] holds the thresholds. Applications record node responses in an [`Evidence`] and call
-//! [`Evidence::diagnose`].
+//! [`Check`], and [`Criteria`] holds the thresholds.
 //!
 //! A new finding needs a row in [`codes`], any thresholds in [`thresholds`], and a function in `rules`.
 //! Advice that changes something also needs a test in `dynamo-ctl/tests/commands/doctor`.
@@ -50,8 +49,3 @@ pub use rules::{absence, authorities, clocks};
 pub use snapshot::{ClusterSnapshot, Member, Observed};
 pub use thresholds::{Adjustment, Adjustments, Criteria};
 pub use viewpoint::Viewpoint;
-
-pub use crate::compat::evidence::{self, Evidence};
-#[expect(deprecated, reason = "the released path of `Told`")]
-pub use crate::compat::facts::{NodeFacts, SelfReport, Told};
-pub use crate::compat::findings::{Code, Facts, Finding, Thresholds, findings};

@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-use dynamo_types::wire::Feature;
-
 use super::deployment::Deployment;
 use super::format::date;
 use super::{CertificateFacts, ClusterSnapshot, Member, Step};
@@ -47,20 +45,18 @@ impl Renewal {
             return Self { method: Method::Files, command: renew_file, delivery: Vec::new() };
         };
         let is_accepted = !certificate.is_expired(snapshot.now_ms) && certificate.revoked.is_none();
-        if renews_online(snapshot) {
-            if is_accepted {
-                let command = format!("cert renew --nodes --dir {dir}");
-                return Self { method: Method::Online, command, delivery: Vec::new() };
-            }
-            if let Some(deployment) = Deployment::find(&viewpoint)
-                && let Some(install) = deployment.install(&node.name)
-            {
-                return Self {
-                    method: Method::Bundle,
-                    command: deployment.prepare(&viewpoint),
-                    delivery: vec![install],
-                };
-            }
+        if is_accepted {
+            let command = format!("cert renew --nodes --dir {dir}");
+            return Self { method: Method::Online, command, delivery: Vec::new() };
+        }
+        if let Some(deployment) = Deployment::find(&viewpoint)
+            && let Some(install) = deployment.install(&node.name)
+        {
+            return Self {
+                method: Method::Bundle,
+                command: deployment.prepare(&viewpoint),
+                delivery: vec![install],
+            };
         }
         let (command, made) = if is_with_ca(snapshot, node, &certificate.file) {
             (renew_file, certificate.file.clone())
@@ -80,13 +76,6 @@ impl Renewal {
 
 pub(super) fn owner<'a>(snapshot: &'a ClusterSnapshot, certificate: &CertificateFacts) -> Option<&'a Member> {
     snapshot.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name))
-}
-
-/// Nodes before release 0.4 have neither remote renewal nor `install`.
-fn renews_online(snapshot: &ClusterSnapshot) -> bool {
-    snapshot.responding().all(|(_, report)| {
-        report.program.as_ref().is_some_and(|program| program.speaks.supports(Feature::RemoteRenewal))
-    })
 }
 
 /// Whether a certificate file is on the CA host. Equal host names do not prove that, so the node's own file counts only in a dev

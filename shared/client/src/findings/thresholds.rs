@@ -8,7 +8,6 @@ use serde::de::{DeserializeSeed, Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::units::Unit;
-pub use crate::compat::findings::{KNOBS, Thresholds};
 use crate::suggest::near_text;
 
 /// The definition of one threshold.
@@ -63,7 +62,6 @@ const MINUTE_MS: u64 = 60 * SECOND_MS;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-// New rows go last: the released `KNOBS` is a prefix of this table.
 criteria! {
     recent_ms "recent" Time 5 * MINUTE_MS,
         "How long resolved findings stay visible. Nodes keep them for an hour.";

@@ -7,20 +7,17 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use dynamo_types::error::Failure;
 use dynamo_types::id::Name;
 use dynamo_types::key::Key;
 use dynamo_types::token::{PartitionId, Token};
-use dynamo_types::wire::client::{KEYS_PAGE_MAX, KeysPage};
+use dynamo_types::wire::client::KEYS_PAGE_MAX;
 use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::client::Client;
 use crate::error::ClientError;
-use crate::options::KeysOptions;
 use crate::request::call::failed;
-pub(crate) use page::is_transient;
 pub use records::{Record, RecordCursor};
 
 /// The first page is short, for callers who want only a few keys.
@@ -86,8 +83,6 @@ pub struct ScanOptions {
     pub prefix: Bytes,
     /// Only keys after this one in ring order.
     pub after: Option<Key>,
-    /// Only keys of this partition.
-    pub partition: Option<PartitionId>,
     /// The read quorum for each partition. Defaults to the bucket's R, then the cluster's.
     pub r: Option<u8>,
     /// The timeout for each page, including retries.
@@ -107,65 +102,14 @@ impl Client {
         Ok(KeyStream { pages, page: VecDeque::new(), _tasks: tasks })
     }
 
-    /// [`Client::scan`] with the bucket's R.
-    pub async fn keys(&self, bucket: &Name, options: &KeysOptions) -> Result<KeyStream, ClientError> {
-        let KeysOptions { prefix, after, timeout } = options.clone();
-        self.scan(bucket, &ScanOptions { prefix, after, timeout, ..ScanOptions::default() }).await
-    }
-
-    /// One page of a partition's keys after the given key, in ring order, with the bucket's R.
-    pub async fn keys_page(
-        &self,
-        bucket: &Name,
-        partition: PartitionId,
-        after: Option<Key>,
-        timeout: Option<Duration>,
-    ) -> Result<KeysPage, ClientError> {
-        let options = ScanOptions { after, partition: Some(partition), ..ScanOptions::default() };
-        let mut scan = self.build_scan(bucket, &options).await?;
-        loop {
-            let page = self.scan_page(&scan, timeout).await?;
-            match scan.following(&page) {
-                // The caller can resume only after a key.
-                Some(next) if page.keys.is_empty() => scan = next,
-                next => return Ok(KeysPage { keys: page.keys, next: next.and_then(|next| next.seek) }),
-            }
-        }
-    }
-
-    /// All keys of a partition, sorted, from at least `r` owners.
-    pub async fn keys_by_quorum(
-        &self,
-        bucket: &Name,
-        partition: PartitionId,
-        r: u8,
-    ) -> Result<Vec<Key>, ClientError> {
-        let options = ScanOptions { partition: Some(partition), r: Some(r), ..ScanOptions::default() };
-        let mut stream = self.scan(bucket, &options).await?;
-        let mut keys = Vec::new();
-        while let Some(key) = stream.next().await {
-            keys.push(key.map_err(|missing| missing.error)?);
-        }
-        keys.sort_unstable();
-        Ok(keys)
-    }
-
     /// The request for the first page.
     async fn build_scan(&self, bucket: &Name, options: &ScanOptions) -> Result<Scan, ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
         map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
         let mut scan = Scan::new(bucket).after(options.after.clone());
-        let count = map.partitions.count();
         scan.r = options.r;
         scan.prefix = options.prefix.to_vec();
-        match options.partition {
-            None => Ok(scan),
-            Some(partition) if partition.0 < count => Ok(scan.within(map.partitions, partition)),
-            Some(partition) => {
-                let reason = format!("partition {partition} does not exist; the ring has {count}");
-                Err(failed(Failure::Malformed { reason }))
-            }
-        }
+        Ok(scan)
     }
 
     async fn send_pages(self, mut scan: Scan, options: ScanOptions, pages: mpsc::Sender<Page>) {

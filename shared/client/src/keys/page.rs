@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use dynamo_types::error::{ErrorCode, Failure};
-use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::error::Failure;
+use dynamo_types::token::Token;
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Client, unexpected_response};
-use crate::error::{AttemptError, ClientError};
+use crate::error::ClientError;
 use crate::request::call::{Completed, failed};
 use crate::request::route::Candidate;
 
@@ -22,7 +22,7 @@ impl Client {
         scan: &Scan,
         timeout: Option<Duration>,
     ) -> Result<ScanPage, ClientError> {
-        self.retry_page(timeout, |deadline| self.try_page(scan, deadline, timeout)).await
+        self.retry_page(timeout, |deadline| self.try_page(scan, deadline)).await
     }
 
     /// Retries start within the first half of the timeout, so that the last one has time for a real answer.
@@ -43,39 +43,25 @@ impl Client {
             attempt += 1;
             let pause = dispatcher.settings.pause_before(attempt).min(PAUSE_MAX);
             if dispatcher.settings.rounds_max <= 1
-                || dispatcher.scans.outage.holds()
+                || dispatcher.detector.has_scan_outage(Instant::now())
                 || Instant::now() + pause >= retries_end
             {
-                dispatcher.scans.outage.note();
+                dispatcher.detector.scan_failed(Instant::now());
                 return Err(error);
             }
             sleep(pause).await;
         }
     }
 
-    async fn try_page(
-        &self,
-        scan: &Scan,
-        deadline: Instant,
-        timeout: Option<Duration>,
-    ) -> Result<ScanPage, ClientError> {
-        let legacy = &self.dispatcher().scans.legacy;
-        if legacy.holds() {
-            return self.legacy_page(scan, deadline).await;
-        }
-        match self.ask_any(self.coordinators(scan.first)?, Verb::Scan(scan.clone()), deadline).await {
+    async fn try_page(&self, scan: &Scan, deadline: Instant) -> Result<ScanPage, ClientError> {
+        match self.ask_any(self.coordinators(scan.first)?, Verb::Scan(scan.clone()), deadline).await? {
             // A page that makes no progress would be requested for ever.
-            Ok(Completed { answer: Answer::Scanned(page), .. })
+            Completed { answer: Answer::Scanned(page), .. }
                 if page.next.is_none_or(|next| next > scan.first) =>
             {
                 Ok(page)
             }
-            Ok(other) => Err(unexpected_response(&other)),
-            Err(error) if hit_old_node(&error) => {
-                // A silent node may have used up the first deadline.
-                self.legacy_page(scan, self.deadline(timeout)).await.inspect(|_| legacy.note())
-            }
-            Err(error) => Err(error),
+            other => Err(unexpected_response(&other)),
         }
     }
 
@@ -83,36 +69,26 @@ impl Client {
     pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
         let map = self.local_map();
         let partition = map.partitions.of(first);
-        let mut nodes = self.skip_timed_out(self.candidates(&map, partition), partition)?;
-        // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
-        let is_healthy = |node: &Candidate| !self.dispatcher().detector.suspects(node.address);
-        if self.dispatcher().scans.outage.holds() && nodes.iter().any(is_healthy) {
-            nodes.retain(is_healthy);
-        }
-        Ok(nodes)
-    }
-
-    /// During an outage, removes the nodes on which a scan has just timed out.
-    pub(crate) fn skip_timed_out(
-        &self,
-        mut nodes: Vec<Candidate>,
-        partition: PartitionId,
-    ) -> Result<Vec<Candidate>, ClientError> {
-        let dispatcher = self.dispatcher();
+        let mut nodes = self.candidates(&map, partition);
+        let detector = &self.dispatcher().detector;
         let now = Instant::now();
-        if dispatcher.scans.outage.holds() {
-            nodes.retain(|node| !dispatcher.detector.has_scan_timeout(node.address, now));
+        if detector.has_scan_outage(now) {
+            nodes.retain(|node| !detector.has_scan_timeout(node.address, now));
+            // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
+            let is_healthy = |node: &Candidate| !detector.suspects(node.address);
+            if nodes.iter().any(is_healthy) {
+                nodes.retain(is_healthy);
+            }
         }
         if nodes.is_empty() {
-            Err(failed(Failure::PartitionUnreachable { partition: partition.0 }))
-        } else {
-            Ok(nodes)
+            return Err(failed(Failure::PartitionUnreachable { partition: partition.0 }));
         }
+        Ok(nodes)
     }
 }
 
 /// Whether a later retry may succeed.
-pub(crate) fn is_transient(error: &ClientError) -> bool {
+fn is_transient(error: &ClientError) -> bool {
     match error {
         ClientError::Failed { failure, .. } => {
             failure.is_worth_retrying() || matches!(failure, Failure::DeadlinePassed { .. })
@@ -120,10 +96,4 @@ pub(crate) fn is_transient(error: &ClientError) -> bool {
         ClientError::NoAnswer { .. } | ClientError::NoNodeReachable { .. } => true,
         _ => false,
     }
-}
-
-/// Whether a node was too old for the request, which is the only reason for refusing a scan.
-pub(super) fn hit_old_node(error: &ClientError) -> bool {
-    let ClientError::Failed { attempts, .. } = error else { return false };
-    attempts.0.iter().any(|attempt| matches!(&attempt.cause, AttemptError::Failure(failure) if failure.kind() == ErrorCode::Refused))
 }

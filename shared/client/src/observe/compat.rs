@@ -1,4 +1,4 @@
-//! Reports that come in two parts: from recordings of release 0.3, and through the released `Evidence`.
+//! Reports that come in two parts, in recordings of release 0.3.
 
 use dynamo_types::wire::background::BackgroundSettings;
 use dynamo_types::wire::control::Report;

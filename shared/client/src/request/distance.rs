@@ -32,7 +32,7 @@ const PROBES_PER_ZONE: usize = 3;
 const PROBE_BYTES: usize = 16;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A node that has just started, or runs an older release, reports a distance of zero. That is ignored for
+/// A node that has just started reports a distance of zero. That is ignored for
 /// this long after a non-zero report.
 const REPORT_VALID_FOR: Duration = Duration::from_secs(10);
 

@@ -19,6 +19,9 @@ use crate::settings::Settings;
 /// Each time that an outlier is late adds this multiple of [`Settings::avoid_min`] to its time, which is 5 s by default.
 const OUTLIER_FACTOR: u32 = 10;
 
+/// How long scans assume that an outage continues, so that they need not rediscover it for every partition.
+const SCAN_OUTAGE: Duration = Duration::from_secs(10);
+
 #[derive(Debug, Clone, Copy)]
 struct FailureState {
     failures: u32,
@@ -56,6 +59,7 @@ struct Outlier {
 struct Nodes {
     failing: HashMap<SocketAddr, FailureState>,
     outliers: HashMap<SocketAddr, Outlier>,
+    scan_failed_at: Option<Instant>,
 }
 
 impl Nodes {
@@ -91,6 +95,16 @@ impl FailureDetector {
             .failing
             .get(&address)
             .is_some_and(|failing| failing.has_scan_timeout && failing.until > now)
+    }
+
+    /// Records that a page of a scan failed despite its retries.
+    pub(crate) fn scan_failed(&self, now: Instant) {
+        self.lock().scan_failed_at = Some(now);
+    }
+
+    /// Whether a page has just failed. Further pages then get one attempt, and skip the nodes that timed out.
+    pub(crate) fn has_scan_outage(&self, now: Instant) -> bool {
+        self.lock().scan_failed_at.is_some_and(|at| now < at + SCAN_OUTAGE)
     }
 
     /// Deprioritises a draining or overloaded node until the given time.

@@ -6,6 +6,5 @@ pub(crate) mod distance;
 mod failure_detector;
 mod latency;
 pub(crate) mod route;
-mod scan_cache;
 pub(crate) mod site;
 pub(crate) mod throttle;

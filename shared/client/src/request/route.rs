@@ -26,11 +26,6 @@ impl Candidate {
     }
 }
 
-/// The owners of a partition, which need no forwarding hop (Dynamo §6.4).
-pub(crate) fn owners(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
-    named(map, map.owners(partition))
-}
-
 /// Maximum number of partitions to search for non-owners. A joining member may own none, which would make
 /// every request walk the whole ring.
 const SEARCHED_MAX: u32 = 16;
@@ -74,7 +69,6 @@ mod tests {
     #[test]
     fn owners_come_in_the_order_of_the_replica_list_and_others_after_them() {
         let map = sample::map(&[1, 2, 3, 4, 5]);
-        assert_eq!(names(&owners(&map, PartitionId(3))), ["n4", "n5", "n1"]);
         assert_eq!(names(&owners_and_others(&map, PartitionId(3))), ["n4", "n5", "n1", "n2", "n3"]);
     }
 

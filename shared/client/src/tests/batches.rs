@@ -88,11 +88,3 @@ async fn a_batch_whose_answer_is_lost_may_have_been_written() {
     assert!(matches!(write(&fixture, 1).await[..], [Err(ClientError::OutcomeUnknown { .. })]));
     assert_eq!(fixture.received()[0].1.verb, fixture.received()[1].1.verb);
 }
-
-#[tokio::test]
-async fn older_nodes_get_single_puts() {
-    let fixture = Fixture::with_protocol(Protocol::numbered(2), 3);
-    fixture.script_all(|_| Reply::Answer(written(1)));
-    assert!(write(&fixture, 10).await.iter().all(Result::is_ok));
-    assert_eq!(fixture.received().len(), 10);
-}

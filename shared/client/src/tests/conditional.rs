@@ -42,11 +42,3 @@ async fn an_update_that_may_have_been_applied_is_never_sent_again() {
         assert_eq!(fixture.received().len(), 1);
     }
 }
-
-#[tokio::test]
-async fn an_old_node_is_not_sent_an_update() {
-    let fixture = Fixture::with_protocol(Protocol::FIRST, 3);
-    let error = create(&fixture.client().await, &ConditionalOptions::default()).await.unwrap_err();
-    assert!(error.to_string().contains("upgrade finish"), "{error}");
-    assert_eq!((error.outcome(), fixture.received().len()), (Outcome::Unchanged, 0));
-}

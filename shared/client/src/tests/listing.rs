@@ -32,25 +32,9 @@ fn short_pages(request: &Request) -> Reply {
     Reply::Answer(Answer::Scanned(ScanPage::new(keys, (until < scan.last).then(|| Token(until.0 + 1)))))
 }
 
-/// Three nodes of an older release. Each lacks another third of the keys.
-fn old_cluster(protocol: u16) -> Fixture {
-    let fixture = Fixture::with_protocol(Protocol::numbered(protocol), 3);
-    for node in 0..3 {
-        fixture.script(node, move |request| {
-            let Verb::Keys(asked) = &request.verb else { return Reply::Disconnect };
-            let after = asked.after.as_ref().map(token);
-            let mut keys = stored(|key, partition| {
-                partition == asked.partition.0 && Some(token(key)) > after && token(key).0 % 3 != node as u128
-            });
-            keys.truncate(5);
-            Reply::Answer(Answer::Keys(KeysPage { next: keys.get(4).cloned(), keys }))
-        });
-    }
-    fixture
-}
-
 /// The keys, and the partitions that cannot be listed.
-async fn drain(mut stream: crate::KeyStream) -> (Vec<Key>, Vec<u32>) {
+async fn list(client: &Client, options: ScanOptions) -> (Vec<Key>, Vec<u32>) {
+    let mut stream = client.scan(&default_bucket(), &options).await.unwrap();
     let mut found = Vec::new();
     let mut missing = Vec::new();
     while let Some(key) = stream.next().await {
@@ -62,10 +46,6 @@ async fn drain(mut stream: crate::KeyStream) -> (Vec<Key>, Vec<u32>) {
     (found, missing)
 }
 
-async fn list(client: &Client, options: KeysOptions) -> (Vec<Key>, Vec<u32>) {
-    drain(client.keys(&default_bucket(), &options).await.unwrap()).await
-}
-
 /// A client that does not retry, and avoids failed nodes for the rest of the test.
 async fn client_without_retries(fixture: &Fixture) -> Client {
     let hour = Duration::from_hours(1);
@@ -74,31 +54,16 @@ async fn client_without_retries(fixture: &Fixture) -> Client {
 }
 
 #[tokio::test]
-async fn every_way_of_listing_is_complete_on_nodes_of_every_release() {
-    let newest = Fixture::of(3);
-    newest.script_all(short_pages);
-    for fixture in [newest, old_cluster(2), old_cluster(1)] {
-        let client = fixture.client().await;
-        let all = stored(|_, _| true);
-        assert_eq!(list(&client, KeysOptions::default()).await, (all.clone(), vec![]));
-        let options = KeysOptions { prefix: "b3".into(), ..KeysOptions::default() };
-        assert_eq!(list(&client, options).await.0, stored(|key, _| key.as_bytes().starts_with(b"b3")));
-        let options = KeysOptions { after: Some(all[50].clone()), ..KeysOptions::default() };
-        assert_eq!(list(&client, options).await.0, all[51..]);
-
-        let mut paged = Vec::new();
-        let mut next = Some(None);
-        while let Some(after) = next {
-            let page = client.keys_page(&default_bucket(), PartitionId(4), after, None).await.unwrap();
-            paged.extend(page.keys);
-            next = page.next.map(Some);
-        }
-        assert_eq!(paged, stored(|_, partition| partition == 4));
-        paged.sort();
-        assert_eq!(client.keys_by_quorum(&default_bucket(), PartitionId(4), 2).await.unwrap(), paged);
-        let beyond = client.keys_page(&default_bucket(), PartitionId(8), None, None).await;
-        assert_eq!(beyond.unwrap_err().code(), "malformed");
-    }
+async fn a_listing_is_complete_and_honours_its_prefix_and_start() {
+    let fixture = Fixture::of(3);
+    fixture.script_all(short_pages);
+    let client = fixture.client().await;
+    let all = stored(|_, _| true);
+    assert_eq!(list(&client, ScanOptions::default()).await, (all.clone(), vec![]));
+    let options = ScanOptions { prefix: "b3".into(), ..ScanOptions::default() };
+    assert_eq!(list(&client, options).await.0, stored(|key, _| key.as_bytes().starts_with(b"b3")));
+    let options = ScanOptions { after: Some(all[50].clone()), ..ScanOptions::default() };
+    assert_eq!(list(&client, options).await.0, all[51..]);
 }
 
 #[tokio::test]
@@ -108,7 +73,7 @@ async fn a_partition_without_a_quorum_is_named_and_the_others_are_listed() {
         Verb::Scan(scan) if partitions().of(scan.first).0 == 5 => Reply::Fail(NO_QUORUM),
         _ => short_pages(request),
     });
-    let listed = list(&client_without_retries(&fixture).await, KeysOptions::default()).await;
+    let listed = list(&client_without_retries(&fixture).await, ScanOptions::default()).await;
     assert_eq!(listed, (stored(|_, partition| partition != 5), vec![5]));
 }
 
@@ -120,20 +85,8 @@ async fn a_listing_outlasts_a_short_loss_of_the_quorum() {
         requests += 1;
         if requests <= 5 { Reply::Fail(NO_QUORUM) } else { short_pages(request) }
     });
-    let keys = fixture.client().await.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await;
-    assert_eq!(keys.unwrap().len(), stored(|_, partition| partition == 0).len());
-}
-
-#[tokio::test]
-async fn listing_from_one_old_node_needs_r_1() {
-    let fixture = old_cluster(2);
-    (1..3).for_each(|node| fixture.script(node, |_| Reply::Disconnect));
-    let client = client_without_retries(&fixture).await;
-    let error = client.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await.unwrap_err();
-    assert_eq!(error.failure(), Some(&NO_QUORUM));
-    let options = ScanOptions { r: Some(1), ..ScanOptions::default() };
-    let listed = drain(client.scan(&default_bucket(), &options).await.unwrap()).await;
-    assert_eq!(listed, (stored(|key, _| !token(key).0.is_multiple_of(3)), vec![]));
+    let listed = list(&fixture.client().await, ScanOptions::default()).await;
+    assert_eq!(listed, (stored(|_, _| true), vec![]));
 }
 
 #[tokio::test]
@@ -144,8 +97,7 @@ async fn listing_tries_owners_that_failed_other_requests() {
         let client = client_without_retries(&fixture).await;
         get(&client, "cart").await.unwrap_err();
         fixture.script_all(short_pages);
-        let page = client.keys_page(&default_bucket(), PartitionId(4), None, None).await.unwrap();
-        assert_eq!(page.keys[0], stored(|_, partition| partition == 4)[0]);
+        assert_eq!(list(&client, ScanOptions::default()).await, (stored(|_, _| true), vec![]));
     }
 }
 
@@ -155,10 +107,10 @@ async fn listing_skips_owners_that_already_timed_out() {
     fixture.script_all(|_| Reply::Silence);
     let client = client_without_retries(&fixture).await;
     let mut codes = Vec::new();
-    for partition in (0..8).map(PartitionId) {
-        let page =
-            client.keys_page(&default_bucket(), partition, None, Some(Duration::from_millis(300))).await;
-        codes.push(page.unwrap_err().code());
+    let options = ScanOptions { timeout: Some(Duration::from_millis(300)), ..ScanOptions::default() };
+    let mut stream = client.scan(&default_bucket(), &options).await.unwrap();
+    while let Some(key) = stream.next().await {
+        codes.push(key.unwrap_err().error.code());
     }
     assert_ne!(codes[0], "partition-unreachable", "the first is asked for");
     assert_eq!(codes[7], "partition-unreachable", "{codes:?}");

@@ -26,15 +26,15 @@ use dynamo_types::quorum::Quorum;
 use dynamo_types::token::{PartitionId, Partitions, Token};
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::admin::{Done, Init};
-use dynamo_types::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
+use dynamo_types::wire::client::{ClockEntry, Got, Sibling, Written};
 use dynamo_types::wire::conflict::Circumstances;
-use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::control::{Query, Report};
 use dynamo_types::wire::rpc::{Answer, Request, Verb};
 use dynamo_types::wire::status::Whoami;
 
 use crate::error::ClientError;
 use crate::fixture::{Fixture, Reply, default_bucket, fast_failover, key, test_settings};
-use crate::options::{GetOptions, KeysOptions, PutOptions, UpdateOptions};
+use crate::options::{GetOptions, PutOptions, UpdateOptions};
 use crate::sample;
 use crate::settings::Settings;
 use crate::{Administrator, Client, Observer};
@@ -525,27 +525,6 @@ async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
     *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| None);
     let error = admin.with_timeout(Duration::from_millis(500)).init(address, init).await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown);
-}
-
-#[tokio::test]
-async fn old_node_is_sent_only_supported_requests() {
-    let fixture = Fixture::with_protocol(Protocol::FIRST, 1);
-    *fixture.shared.look.lock().unwrap() = Box::new(|number, _| Some(Ok(Report::Whoami(whoami(number)))));
-    *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Set { version: 2 })));
-    let address = fixture.addresses()[0].parse().unwrap();
-    let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
-    let observer = Observer::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
-    // Fields of later protocols are not sent, although the mock sets them.
-    assert_eq!(observer.whoami(address).await.unwrap().speaks, Protocol::FIRST);
-
-    let admin = Administrator::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
-    assert_eq!(
-        admin.command(&[address], &Command::Pause { pause: true }).await.unwrap(),
-        Done::Set { version: 2 }
-    );
-    let error = admin.command(&[address], &Command::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
-    assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
-    assert!(error.to_string().contains("the peer's release is too old"), "{error}");
 }
 
 #[tokio::test]

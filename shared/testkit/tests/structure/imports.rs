@@ -91,14 +91,14 @@ fn cyclic_imports(modules: &[Module]) -> Vec<String> {
 
 #[test]
 fn no_crate_has_an_import_cycle() {
-    let cycles = SHIPPED.map(|directory| (directory, cyclic_imports(&modules(directory, &[])).join(", ")));
+    let cycles = SHIPPED.map(|directory| (directory, cyclic_imports(&modules(directory)).join(", ")));
     let cycles: Vec<_> = cycles.iter().filter(|(_, imports)| !imports.is_empty()).collect();
     assert!(cycles.is_empty(), "these imports form cycles: {cycles:#?}");
 }
 
 #[test]
 fn protocol_modules_do_not_import_each_other() {
-    let modules = modules("dynamo-node/core", &[]);
+    let modules = modules("dynamo-node/core");
     let mut edges = edges(&modules);
     for module in PROTOCOL_MODULES {
         assert!(edges.iter().any(|(from, _)| *from == module), "`{module}` was not found");
@@ -110,7 +110,7 @@ fn protocol_modules_do_not_import_each_other() {
 
 #[test]
 fn commands_do_not_import_each_other() {
-    let modules = modules("dynamo-ctl", &[]);
+    let modules = modules("dynamo-ctl");
     assert!(modules.iter().any(|module| module.path == ["command", "get"]), "the commands were not found");
     let edges = command_edges(&modules);
     assert!(edges.is_empty(), "move what these commands share out of `command`: {edges:?}");

@@ -9,7 +9,6 @@ use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::vitals::LastWords;
 
 use super::quorums;
-pub use crate::compat::findings::{last_seen, nobody};
 use crate::findings::format::{abbreviate, count, time};
 use crate::findings::renewal::Renewal;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity, Step, Viewpoint, remedy};

@@ -1,10 +1,10 @@
 //! Findings about ring changes, transfers and repairs.
 
+use dynamo_types::id::Name;
 use dynamo_types::wire::operation::{Operation, OperationState, TransferStage};
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::repair::TaskKind;
 
-use crate::compat::is_stalled_on;
 use crate::findings::format::{abbreviate, count};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Risk, Severity};
 
@@ -134,6 +134,11 @@ fn repairs(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             );
         }
     }
+}
+
+/// Whether a ring change is stalled on this node, which a 0.7 node names only in the reason.
+fn is_stalled_on(reason: &str, node: &Name) -> bool {
+    reason.split([' ', ',', ';', ':']).any(|word| word == node.as_str())
 }
 
 #[cfg(test)]

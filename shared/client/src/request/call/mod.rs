@@ -33,7 +33,6 @@ use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
 use crate::request::latency::Latencies;
 use crate::request::route::Candidate;
-use crate::request::scan_cache::ScanCache;
 use crate::request::throttle::Throttle;
 use crate::settings::{AttemptTimeouts, Settings};
 
@@ -43,9 +42,6 @@ pub(crate) const PROBE: Verb = Verb::Map { known_version: u64::MAX };
 /// The cap on the retry delay that an overloaded node can request.
 const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
 
-const UPDATES_NEED_UPGRADE: &str = "conditional writes, counters, sets and maps need release 0.3; nothing was \
-                                    written: upgrade every node, then run `dynamo-ctl upgrade finish`";
-
 /// State shared by all calls: the connection pool and per-node health.
 #[derive(Debug)]
 pub(crate) struct Dispatcher {
@@ -54,7 +50,6 @@ pub(crate) struct Dispatcher {
     pub(crate) distances: Arc<Distances>,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
-    pub(crate) scans: ScanCache,
     pub(crate) clock: StampClock,
     /// Whether attempts keep the cause that follows the name in [`Failure::Busy`].
     pub(crate) keeps_overload_causes: AtomicBool,
@@ -110,7 +105,7 @@ pub(crate) struct Completed {
 impl Dispatcher {
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts, updates, probes) = Default::default();
-        let (detector, distances, throttle, scans, clock, sent_once, last_updates) = Default::default();
+        let (detector, distances, throttle, clock, sent_once, last_updates) = Default::default();
         Self {
             keeps_overload_causes: AtomicBool::new(false),
             pool,
@@ -118,7 +113,6 @@ impl Dispatcher {
             distances,
             settings,
             throttle,
-            scans,
             clock,
             sent_once,
             last_updates,
@@ -497,23 +491,6 @@ impl<'a> CallState<'a> {
                     return Some(Err(self.give_up()));
                 }
             }
-            // The node is too old for this verb, which says nothing about its health.
-            Err(cause @ AttemptError::Failure(_))
-                if matches!(
-                    self.call.verb,
-                    Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Batch(_) | Verb::Inspect(_)
-                ) =>
-            {
-                self.failed_attempts.push(Attempt { node: candidate.name, cause });
-            }
-            Err(AttemptError::Failure(old))
-                if matches!(self.call.verb, Verb::Update(_) | Verb::TraceUpdate(_)) =>
-            {
-                self.failed_attempts
-                    .push(Attempt { node: candidate.name, cause: AttemptError::Failure(old) });
-                let failure = Failure::Refused { reason: UPDATES_NEED_UPGRADE.to_owned() };
-                return Some(Err(ClientError::Failed { failure, attempts: self.give_up().into_attempts() }));
-            }
             Err(cause) => {
                 self.dispatcher.detector.failed(candidate.address, Instant::now(), &self.dispatcher.settings);
                 self.maybe_applied |=
@@ -534,7 +511,7 @@ impl<'a> CallState<'a> {
 
     /// The error of a call in which no attempt succeeded.
     fn give_up(&mut self) -> ClientError {
-        if matches!(self.call.verb, Verb::Keys(_) | Verb::Scan(_) | Verb::Records(_)) {
+        if matches!(self.call.verb, Verb::Scan(_) | Verb::Records(_)) {
             let silent = self.open_attempts.iter().map(|in_flight| &in_flight.candidate.address);
             silent.chain(&self.unreachable).for_each(|&address| self.dispatcher.detector.give_up(address));
         }
