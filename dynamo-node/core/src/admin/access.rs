@@ -66,7 +66,7 @@ pub(super) fn set_options(
     Ok(Done::Set { version: next.version })
 }
 
-/// The options that `Command::SetToken` leads to. A tool of release 0.3 does not know `denies_flush`, and must not clear it.
+/// The options that `Command::SetToken` leads to. `denies_flush` is fixed when the token is issued.
 pub(super) fn changed_options(state: &ClusterState, name: &Name, mut options: TokenOptions) -> TokenOptions {
     options.denies_flush = state.token_options.get(name).is_some_and(|current| current.denies_flush);
     options

@@ -13,7 +13,6 @@ use std::sync::Arc;
 use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, Name, NodeId};
 use dynamo_types::map::Bucket;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::admin::{Done, Init, InitMember};
 use dynamo_types::wire::protocol::Protocol;
 
@@ -274,10 +273,6 @@ impl Bootstrap {
             let version = attempt.metadata.state.version;
             self.end(cx, Ok(Done::Initialised { version }));
         } else if attempt.waiting.len() == all && !attempt.is_storing() {
-            if attempt.metadata.state.local_quorums && !attempt.speaks.supports(Feature::LocalQuorums) {
-                let reason = "replicas per zone need release 0.5 on every node: no cluster was created; upgrade the older nodes";
-                return self.abort(cx, reason.to_owned());
-            }
             attempt.retry_at = cx.now.monotonic.plus_ms(RESEND_MS);
             attempt.waiting.insert(cx.me.node);
             attempt.metadata.state.protocol = attempt.speaks;

@@ -9,7 +9,6 @@
 use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, Name};
 use dynamo_types::map::ConflictPolicy;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::admin::{BucketExpects, Done};
 use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
 use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
@@ -56,8 +55,8 @@ pub(super) fn set(
     next.set_bucket(id, after.clone());
     super::replicas::check_mixed(next)?;
     if !is_new && after.linearizable != before.linearizable {
-        check_conversion(next, before.linearizable, after.conflict_policy)?;
-        check_conversion(next, before.linearizable, before.conflict_policy)?;
+        check_conversion(before.linearizable, after.conflict_policy)?;
+        check_conversion(before.linearizable, before.conflict_policy)?;
     }
     Ok((id, is_new))
 }
@@ -74,22 +73,13 @@ pub(super) fn check_all_up(view: View<'_>, change: &str) -> Result<(), Failure> 
 }
 
 /// Refuses to change whether a bucket is linearizable, unless it is last-writer-wins and becomes so.
-fn check_conversion(
-    state: &ClusterState,
-    was_linearizable: bool,
-    policy: ConflictPolicy,
-) -> Result<(), Failure> {
+fn check_conversion(was_linearizable: bool, policy: ConflictPolicy) -> Result<(), Failure> {
     let (what, remedy) = if was_linearizable {
         ("a linearizable bucket stays linearizable", "create a new bucket and import the data")
     } else if policy != ConflictPolicy::Lww {
         (
             "a bucket that keeps siblings cannot become linearizable",
             "make it last-writer-wins and resolve its conflicts first",
-        )
-    } else if !state.has_write_order() {
-        (
-            "an existing bucket cannot become linearizable until the cluster's upgrade is finished",
-            "upgrade every node, then run `dynamo-ctl upgrade finish`",
         )
     } else {
         return Ok(());
@@ -165,16 +155,6 @@ fn check(state: &ClusterState, patch: &BucketConfigPatch) -> Result<(), Failure>
                 "invalid collection limit of {limit} {unit}: must be between 1 and {ceiling}"
             ));
         }
-        if !state.protocol.supports(Feature::CollectionLimits) {
-            return refuse(
-                "collection limits cannot change until the cluster's upgrade is finished; nothing was changed: upgrade every node, then run `dynamo-ctl upgrade finish`",
-            );
-        }
-    }
-    if patch.local_conditions == Some(true) && !state.protocol.supports(Feature::SiteFailover) {
-        return refuse(
-            "local conditions need a finished upgrade to release 0.6; nothing was changed: upgrade every node, then run `dynamo-ctl upgrade finish`",
-        );
     }
     patch.siblings_max.flatten().map_or(Ok(()), super::cluster::check_sibling_limit)
 }
@@ -259,15 +239,14 @@ mod tests {
     }
 
     #[test]
-    fn options_need_protocol_3_survive_old_tools_and_go_with_their_bucket() {
+    fn options_survive_other_patches_and_go_with_their_bucket() {
         let mut state = state();
         let plain = BucketConfigPatch::default();
         let [on, off] = [true, false].map(|linearizable| patch!(linearizable: Some(linearizable)));
         assert!(set_in(&mut state.clone(), DEFAULT, BucketExpects::Present, &on).is_err());
         set_in(&mut state, "carts", BucketExpects::Absent, &off).unwrap();
-        assert_eq!(state.protocol_and_hash().0.number(), 1);
+        assert!(state.bucket_options.is_empty(), "an entry would change the hash of old metadata");
         let (id, _) = set_in(&mut state, "locks", BucketExpects::Absent, &on).unwrap();
-        assert_eq!(state.protocol_and_hash().0.number(), 3);
 
         set_in(&mut state, "locks", BucketExpects::Present, &plain).unwrap();
         assert!(set_in(&mut state.clone(), "locks", BucketExpects::Present, &off).is_err());

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::operation::Operation;
 use dynamo_types::wire::plan::Change;
 
@@ -72,7 +71,7 @@ fn may_return(state: &ClusterState, info: &NodeInfo) -> bool {
         Change::Replace { by, .. } => *by == info.name,
         other => *other.node() == info.name,
     };
-    info.program.clone().unwrap_or_else(Program::first).speaks >= state.protocol
+    info.program.as_ref().is_some_and(|program| program.speaks >= state.protocol)
         && state.members.values().all(|member| member.name != info.name && member.address != info.address)
         && !state.staged.iter().any(|staged| is_staged(&staged.change))
 }

@@ -97,7 +97,7 @@ impl Rebalance {
             return None;
         }
         // Owners that are about to lose a partition get the time to finish their rounds (rule P19).
-        if self.polled.replace(now).is_none() && state.has_write_order() {
+        if self.polled.replace(now).is_none() {
             self.step_ms = POLL_MS_MAX;
             return None;
         }

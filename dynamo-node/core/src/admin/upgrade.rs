@@ -69,8 +69,8 @@ pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]
         })
     };
     for (_, newcomer, _) in view.members.waiting.iter(cx.now.monotonic) {
-        let Program { version, speaks } = newcomer.program.clone().unwrap_or_else(Program::first);
-        if speaks < state.protocol && joins(&newcomer.name) {
+        let Some(Program { version, speaks }) = &newcomer.program else { continue };
+        if *speaks < state.protocol && joins(&newcomer.name) {
             let reason = format!(
                 "{} runs release {version}, which only supports up to protocol {speaks}, but cluster \
                  {} requires protocol {}: upgrade the node first; nothing was changed",

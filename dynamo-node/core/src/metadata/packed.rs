@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
+use dynamo_types::wire::Protocol;
 use dynamo_types::wire::cluster::{Phase, RingChange};
-use dynamo_types::wire::{Feature, Protocol};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -182,18 +182,17 @@ impl Pack for Vec<RingChange> {
     }
 }
 
+/// Metadata of protocol 1 is stored and hashed with plain lists.
+const PACKED_SINCE: u16 = 2;
+
 /// For `#[serde(with = "packed")]`.
 pub(super) fn serialize<T: Pack, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
-    if Protocol::spoken().supports(Feature::PackedLists) {
-        value.pack().serialize(to)
-    } else {
-        value.serialize(to)
-    }
+    if Protocol::spoken().number() >= PACKED_SINCE { value.pack().serialize(to) } else { value.serialize(to) }
 }
 
 /// For `#[serde(with = "packed")]`.
 pub(super) fn deserialize<'de, T: Pack, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
-    if !Protocol::spoken().supports(Feature::PackedLists) {
+    if Protocol::spoken().number() < PACKED_SINCE {
         return T::deserialize(from);
     }
     T::unpack(T::Packed::deserialize(from)?).ok_or_else(|| D::Error::custom("corrupt replica lists"))

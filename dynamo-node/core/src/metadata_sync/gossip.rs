@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::cluster::Program;
 
 use super::learning::eviction_notice;
 use crate::context::Context;
@@ -270,7 +269,7 @@ fn record_node_info(
         members.loads.insert(from, load);
     }
     if state.is_some_and(|state| state.members.contains_key(&from)) {
-        members.programs.insert(from, theirs.sender.program.clone().unwrap_or_else(Program::first));
+        members.programs.extend(theirs.sender.program.clone().map(|program| (from, program)));
     }
     if theirs.state.is_none() && !is_known(from) {
         cx.effects.push(Effect::SetAddress(from, theirs.sender.address));

@@ -6,12 +6,16 @@ use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::Body;
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::admin::{BucketExpects, Commit, Done};
+use dynamo_types::wire::admin::{Commit, Done};
 use dynamo_types::wire::cluster::Program;
-use dynamo_types::wire::control::{Command, Query, Report};
+use dynamo_types::wire::control::Command;
 use dynamo_types::wire::operation::OperationState;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::protocol::Protocol;
+
+pub(crate) fn previous_release() -> Program {
+    Program { version: "0.7.0".to_owned(), speaks: Protocol::OLDEST_LIVE }
+}
 
 /// Restarts a node on another release, and waits for peers to learn of it.
 fn install(fixture: &mut Fixture, node: u64, program: Program) {
@@ -33,10 +37,10 @@ fn finish(fixture: &mut Fixture) -> Result<Done, Failure> {
 
 #[test]
 fn a_cluster_is_upgraded_node_by_node_and_back_while_it_serves() {
-    let mut fixture = Fixture::of_release(Program::first());
+    let mut fixture = Fixture::of_release(previous_release());
     fixture.put(1, "cart", "milk");
     let there = [1, 2, 3].map(|node| (node, Program::this()));
-    let back = [3, 1, 2].map(|node| (node, Program::first()));
+    let back = [3, 1, 2].map(|node| (node, previous_release()));
     for (step, (node, program)) in there.clone().into_iter().chain(back).chain(there).enumerate() {
         install(&mut fixture, node, program);
         for asked in 1..=3 {
@@ -45,7 +49,7 @@ fn a_cluster_is_upgraded_node_by_node_and_back_while_it_serves() {
             assert_eq!(fixture.get(asked % 3 + 1, &key), ["eggs"]);
             assert_eq!(fixture.get(asked, "cart"), ["milk"]);
         }
-        assert_eq!(protocols(&fixture), [Protocol::FIRST; 3]);
+        assert_eq!(protocols(&fixture), [Protocol::OLDEST_LIVE; 3]);
     }
     assert!(matches!(finish(&mut fixture), Ok(Done::Set { .. })));
     assert_eq!(protocols(&fixture), [Protocol::NEWEST; 3]);
@@ -54,15 +58,15 @@ fn a_cluster_is_upgraded_node_by_node_and_back_while_it_serves() {
 
 #[test]
 fn an_upgrade_is_finished_only_when_every_member_is_known_to_be_upgraded() {
-    let mut fixture = Fixture::of_release(Program::first());
+    let mut fixture = Fixture::of_release(previous_release());
     install(&mut fixture, 1, Program::this());
     install(&mut fixture, 2, Program::this());
     let Err(Failure::Blocked { reasons }) = finish(&mut fixture) else { panic!("one of three is old") };
     assert!(
-        matches!(reasons.as_slice(), [old] if old.starts_with("node-3 runs release 0.1.0")),
+        matches!(reasons.as_slice(), [old] if old.starts_with("node-3 runs release 0.7.0")),
         "{reasons:?}"
     );
-    assert_eq!(protocols(&fixture), [Protocol::FIRST; 3]);
+    assert_eq!(protocols(&fixture), [Protocol::OLDEST_LIVE; 3]);
 
     install(&mut fixture, 3, Program::this());
     fixture.stop(3);
@@ -84,19 +88,19 @@ fn an_upgrade_is_finished_only_when_every_member_is_known_to_be_upgraded() {
 /// The member could not read the metadata afterwards, and would block every ring change.
 #[test]
 fn the_release_of_a_member_before_its_restart_does_not_finish_an_upgrade() {
-    let mut fixture = Fixture::of_release(Program::first());
+    let mut fixture = Fixture::of_release(previous_release());
     (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
     fixture.is_lost = |body| matches!(body, Body::Digest(_));
-    install(&mut fixture, 3, Program::first());
+    install(&mut fixture, 3, previous_release());
     let blocked = finish(&mut fixture);
     assert!(matches!(blocked, Err(Failure::Blocked { .. })), "{blocked:?}");
-    assert_eq!(protocols(&fixture), [Protocol::FIRST; 3]);
+    assert_eq!(protocols(&fixture), [Protocol::OLDEST_LIVE; 3]);
 }
 
 #[test]
 fn an_upgrade_can_be_finished_as_soon_as_the_last_member_has_reconnected() {
     for restarted in [1, 3] {
-        let mut fixture = Fixture::of_release(Program::first());
+        let mut fixture = Fixture::of_release(previous_release());
         (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
         fixture.stop(restarted);
         fixture.start(restarted);
@@ -110,50 +114,6 @@ fn an_upgrade_can_be_finished_as_soon_as_the_last_member_has_reconnected() {
 }
 
 #[test]
-fn only_settings_that_the_old_release_lacks_wait_for_the_upgrade() {
-    let mut fixture = Fixture::of_release(Program::first());
-    (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
-    let Ok(Report::Settings(before)) = fixture.query(1, Query::Settings) else { panic!("no settings") };
-    let after = changed!(before; w: 3);
-    let background = after.background.map(|pacing| changed!(pacing; max_percent: 77));
-    let cluster = |before, after| Command::SetCluster { before, version: None, after };
-    let bucket = |patch| Command::ConfigureBucket {
-        name: "carts".parse().unwrap(),
-        expects: BucketExpects::Either,
-        patch: Box::new(patch),
-    };
-    fixture.admin(1, cluster(before.clone(), after.clone())).unwrap();
-    fixture.admin(1, bucket(patch!(w: Some(Some(1))))).unwrap();
-
-    let newer = [
-        cluster(after.clone(), changed!(after; background: background)),
-        bucket(patch!(quota_keys: Some(Some(5)))),
-    ];
-    for command in newer.clone() {
-        let refused = fixture.admin(1, command);
-        assert!(
-            matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("upgrade finish")),
-            "{refused:?}"
-        );
-    }
-    finish(&mut fixture).unwrap();
-    for command in newer {
-        fixture.admin(1, command).unwrap();
-    }
-
-    // An old tool knows neither setting, and must not reset them.
-    fixture.admin(1, cluster(changed!(after; background: None), changed!(before; background: None))).unwrap();
-    fixture.admin(1, bucket(patch!(w: Some(Some(2))))).unwrap();
-    assert_eq!(
-        fixture.query(1, Query::Settings),
-        Ok(Report::Settings(changed!(before; background: background)))
-    );
-    let Ok(Report::Buckets(buckets)) = fixture.query(1, Query::Buckets) else { panic!("no buckets") };
-    let carts = &buckets[&fixture.bucket_named("carts").unwrap()];
-    assert_eq!((carts.w, carts.quota.keys), (Some(2), Some(5)));
-}
-
-#[test]
 fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
     let mut fixture = Fixture::of(3);
     assert_eq!(
@@ -161,7 +121,7 @@ fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
         [Protocol::NEWEST; 3],
         "whoever begins with one release has nothing to finish"
     );
-    fixture.program = Program::first();
+    fixture.program = previous_release();
     fixture.add_node(4);
     let join = |name: &str| {
         let change = Change::Join { node: name.parse().unwrap(), weight: 1, zone: None };
@@ -169,7 +129,7 @@ fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
     };
     let refused = fixture.admin(1, join("node-4"));
     assert!(
-        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-4 runs release 0.1.0")),
+        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-4 runs release 0.7.0")),
         "{refused:?}"
     );
     fixture.program = Program::this();
@@ -190,14 +150,14 @@ fn commit(fixture: &mut Fixture) -> Result<Done, Failure> {
 /// Such a node cannot decode the metadata, so neither its join nor a cancellation would end.
 #[test]
 fn an_older_release_that_was_staged_before_the_upgrade_finished_is_not_admitted() {
-    let mut fixture = Fixture::of_release(Program::first());
+    let mut fixture = Fixture::of_release(previous_release());
     fixture.add_node(4);
     stage_join(&mut fixture);
     (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
     finish(&mut fixture).unwrap();
     let refused = commit(&mut fixture);
     assert!(
-        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-4 runs release 0.1.0")),
+        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-4 runs release 0.7.0")),
         "{refused:?}"
     );
 
@@ -214,9 +174,9 @@ fn a_joiner_that_was_downgraded_unnoticed_is_named_with_the_way_out() {
     stage_join(&mut fixture);
     fixture.stop(4);
     let Ok(Done::Committed { operation, .. }) = commit(&mut fixture) else { panic!("node-4 seemed fine") };
-    install(&mut fixture, 4, Program::first());
+    install(&mut fixture, 4, previous_release());
     let stall = |fixture: &mut Fixture| fixture.cluster(1).operations.remove(0).stalled.unwrap_or_default();
-    assert!(stall(&mut fixture).starts_with("node-4 runs release 0.1.0"), "{}", stall(&mut fixture));
+    assert!(stall(&mut fixture).starts_with("node-4 runs release 0.7.0"), "{}", stall(&mut fixture));
 
     fixture.admin(1, Command::Cancel { operation }).unwrap();
     fixture.run_for(6_000);
@@ -229,12 +189,12 @@ fn a_joiner_that_was_downgraded_unnoticed_is_named_with_the_way_out() {
 fn a_member_that_was_downgraded_unnoticed_is_named_when_it_blocks_a_ring_change() {
     let mut fixture = Fixture::of(3);
     fixture.add_node(4);
-    install(&mut fixture, 3, Program::first());
+    install(&mut fixture, 3, previous_release());
     let join = Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
     let operation = fixture.change(1, &[join]);
     fixture.run_for(6_000);
     let stall = fixture.cluster(1).operations.remove(0).stalled.unwrap_or_default();
-    assert!(stall.starts_with("node-3 runs release 0.1.0") && stall.ends_with("upgrade it"), "{stall}");
+    assert!(stall.starts_with("node-3 runs release 0.7.0") && stall.ends_with("upgrade it"), "{stall}");
 
     install(&mut fixture, 3, Program::this());
     assert_eq!(fixture.wait(1, operation), OperationState::Done);

@@ -91,8 +91,5 @@ pub(super) fn warnings(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Vec<Strin
     let removed = before.difference(&after).map(|zone| {
         format!("zone {zone} refuses data requests as soon as this is committed: move its clients first")
     });
-    let old_clients = (before.len() == 1 && after.len() > 1).then(|| {
-        "Rust clients and `dynamo-ctl` older than release 0.5 will be refused: upgrade them first".to_owned()
-    });
-    added.chain(old_clients).chain(removed).collect()
+    added.chain(removed).collect()
 }
