@@ -30,6 +30,8 @@ pub(crate) enum Unready {
     Suspended,
     #[error("checking with its peers that it is still a member")]
     CheckingMembership,
+    #[error("waiting for `dynamo-ctl upgrade finish`, or for a majority of the members to run this release")]
+    AwaitingUpgrade,
     #[error("its data files are missing, so its cluster metadata is outdated")]
     Outdated,
     #[error("its site is being added or removed")]
@@ -268,6 +270,7 @@ impl Lifecycle {
             None => Some(Unready::Waiting),
             Some(_) if service == Service::Suspended => Some(Unready::Suspended),
             Some(_) if service == Service::Checking => Some(Unready::CheckingMembership),
+            Some(_) if service == Service::AwaitingUpgrade => Some(Unready::AwaitingUpgrade),
             Some(cluster) if cluster.is_site_incomplete(node) => Some(Unready::SiteIncomplete),
             Some(_) if down == 0 => None,
             Some(cluster) => {
@@ -287,9 +290,13 @@ impl Lifecycle {
         state.is_leaving =
             members.and_then(|members| members.get(&node)).is_some_and(|own| own.status == Status::Leaving);
         let reach = match state.cluster {
-            Some(Unready::Waiting | Unready::Left | Unready::Suspended | Unready::SiteIncomplete) => {
-                Reach::NotMember
-            }
+            Some(
+                Unready::Waiting
+                | Unready::Left
+                | Unready::Suspended
+                | Unready::AwaitingUpgrade
+                | Unready::SiteIncomplete,
+            ) => Reach::NotMember,
             _ if down < reached => Reach::Majority,
             _ => Reach::Only(reached),
         };

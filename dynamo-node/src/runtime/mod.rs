@@ -223,6 +223,7 @@ impl Runtime {
                 state.archive.add(second);
             });
             self.server.lifecycle.heartbeat();
+            self.report_upgrade();
             let mut query = |call, query| self.node.handle(now, Input::Query(call, query), &mut self.effects);
             if let Some(page) = scan {
                 query(TELEMETRY_CONFLICTS_CALL, Query::Conflicts(page));

@@ -11,6 +11,9 @@ use crate::diagnostics::warnings::HAS_FINDING;
 /// The operation that an undecided change blocks, as `doctor` names it.
 const CHANGE_METADATA: &str = "change the cluster metadata";
 
+/// The operation that fails while the cluster metadata is too old.
+const SERVE: &str = "serve requests";
+
 impl Runtime {
     pub(super) fn publish(&mut self, notice: &Notice) {
         if matches!(notice, Notice::Adopted { .. }) {
@@ -23,6 +26,7 @@ impl Runtime {
             }
             Notice::Adopted { .. } | Notice::Left | Notice::Dismissed | Notice::Service { .. } => {
                 self.update_readiness();
+                self.report_upgrade();
             }
             Notice::Outcome { call, ref outcome } => {
                 if let Some(entry) = self.unknown_outcomes.remove(&call) {
@@ -42,6 +46,14 @@ impl Runtime {
             _ => {}
         }
         self.log(notice);
+    }
+
+    /// Logs and reports that the node waits for an upgrade that needs an operator.
+    pub(super) fn report_upgrade(&self) {
+        match self.node.upgrade_obstacle() {
+            Some(obstacle) => self.server.failing.failed(SERVE, &obstacle),
+            None => self.server.failing.succeeded(SERVE),
+        }
     }
 
     pub(crate) fn update_readiness(&self) {

@@ -16,6 +16,7 @@ mod readmission;
 pub(crate) mod rebalance;
 pub(crate) mod recovery;
 mod replicas;
+pub(crate) mod required_upgrade;
 pub(crate) mod staging;
 pub(crate) mod stall;
 mod upgrade;

@@ -18,7 +18,7 @@ pub(super) fn of_request(cx: &Context<'_>, view: View<'_>, verb: &Verb) -> Optio
         }
         Service::Serving => None,
         Service::Checking if matches!(verb, Verb::Map { .. }) => None,
-        Service::Checking => {
+        Service::Checking | Service::AwaitingUpgrade => {
             Some(Failure::QuorumNotMet { needed: view.state().quorum.r(), reached: 0, uncompared: 0 })
         }
         Service::Suspended => Some(Failure::Left { node: cx.name() }),

@@ -87,6 +87,15 @@ pub enum Service {
     Checking,
     /// It reaches a node that has removed it, but whose metadata has diverged from its own.
     Suspended,
+    /// Its metadata is too old for this release. It only gossips and votes.
+    AwaitingUpgrade,
+}
+
+impl Service {
+    /// Whether the others may have declared this node lost.
+    pub(crate) fn is_membership_in_doubt(self) -> bool {
+        matches!(self, Self::Checking | Self::Suspended)
+    }
 }
 
 /// How far a leaver or a cancelled joiner has got in sending its clients away. It serves those that stay.

@@ -1,6 +1,7 @@
 //! Describes what an administrator changed from one metadata version to the next, for a node that did not get the command.
 
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::Protocol;
 use dynamo_types::wire::plan::Change;
 
 use super::ClusterState;
@@ -22,6 +23,10 @@ impl Difference {
         Self { what, command: Some(command.into()) }
     }
 
+    pub(crate) fn upgrade(to: Protocol) -> Self {
+        Self::destructive(format!("finish the upgrade to protocol {to}"), "upgrade finish")
+    }
+
     pub(crate) fn is_destructive(&self) -> bool {
         self.command.is_some()
     }
@@ -33,8 +38,7 @@ pub(crate) fn differences(before: &ClusterState, after: &ClusterState) -> Vec<Di
     all.extend(of_access(before, after));
     all.extend(of_ring(before, after));
     if after.protocol != before.protocol {
-        let what = format!("finish the upgrade to protocol {}", after.protocol);
-        all.push(Difference::destructive(what, "upgrade finish"));
+        all.push(Difference::upgrade(after.protocol));
     }
     // The end of a ring change can resize R and W.
     if after.config() != before.config() && after.quorum.n() == before.quorum.n() {

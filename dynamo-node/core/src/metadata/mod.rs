@@ -4,13 +4,13 @@
 //! This module has only types and pure functions. `metadata_sync` replicates the document and `admin` changes it.
 //! Local observations, such as liveness, are in `peers`.
 
-mod compat;
 pub mod consensus;
 pub(crate) mod difference;
 mod dismissal;
 mod fences;
 pub(crate) mod invariants;
 mod lineage;
+mod migration;
 pub mod packed;
 pub mod quorums;
 pub mod replication;
@@ -41,7 +41,7 @@ use crate::ring::Ring;
 use crate::ring::phase::Placed;
 use crate::ring::placement::Candidate;
 use crate::version::context::Secret;
-use compat::{BucketAdditions, ClusterAdditions};
+use migration::{BucketAdditions, ClusterAdditions};
 use replication::Replication;
 use transition::{Moving, Transition};
 
@@ -263,12 +263,17 @@ impl From<InitialState> for ClusterState {
             transition: None,
             operations: Vec::new(),
             history: Vec::new(),
-            protocol: Protocol::FIRST,
+            protocol: Protocol::OLDEST_LIVE,
         }
     }
 }
 
 impl ClusterState {
+    /// Whether it is too old for this release to serve under it (`admin/required_upgrade`).
+    pub fn requires_upgrade(&self) -> bool {
+        self.protocol < Protocol::OLDEST_LIVE
+    }
+
     /// Whether all operations on a bucket go through consensus. This cannot be turned off.
     pub fn is_linearizable(&self, bucket: BucketId) -> bool {
         self.options_of(bucket).linearizable

@@ -90,6 +90,9 @@ fn may_be_chosen(base: &ClusterState, value: &ClusterState, promises: &Promises)
 
 /// A destructive change in `found` that the proposer's own value does not repeat.
 fn unconfirmed(base: &ClusterState, own: &ClusterState, found: &ClusterState) -> Option<Difference> {
-    let repeated = differences(base, own);
+    let mut repeated = differences(base, own);
+    if own.protocol > found.protocol {
+        repeated.push(Difference::upgrade(found.protocol));
+    }
     differences(base, found).into_iter().find(|change| change.is_destructive() && !repeated.contains(change))
 }

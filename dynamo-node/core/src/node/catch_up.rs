@@ -138,7 +138,7 @@ impl Node {
     }
 
     pub(super) fn complete_catch_up(&mut self, now: Now, effects: &mut Effects) {
-        let Some(metadata) = &self.metadata else { return };
+        let Some(metadata) = view!(self).and(self.metadata.as_ref()) else { return };
         let Members { liveness, replicas, remote, .. } = &mut self.members;
         let settled = replicas.settle(&metadata.state, liveness.up().filter(|node| !remote.contains(node)));
         let mut cx = cx!(self, now, effects);

@@ -7,7 +7,7 @@ use dynamo_types::wire::control::{Command, Query};
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::plan::Author;
 
-use super::{Node, cx, view};
+use super::{Node, cx, metadata_view, view};
 use crate::ids::CallId;
 use crate::interface::effect::{Effects, Notice, Reply, Service};
 use crate::interface::message::Body;
@@ -43,7 +43,7 @@ impl Node {
             started: self.started,
             has_left: self.has_left,
         };
-        query::handle(&mut cx!(self, now, effects), view!(self), &sources, call, query, found);
+        query::handle(&mut cx!(self, now, effects), metadata_view!(self), &sources, call, query, found);
     }
 
     /// Runs a command that concerns only this node, and proposes any other as a change of the metadata.
@@ -55,10 +55,11 @@ impl Node {
         command: Command,
         effects: &mut Effects,
     ) {
+        let refusal = if is_about_data(&command) { self.upgrade_refusal() } else { None };
         let mut cx = cx!(self, now, effects);
         let reply = |result: Result<(), Failure>| Reply::Command(result.map(|()| Done::Begun));
         let local_quorums = matches!(command, Command::InitLocalQuorums(_));
-        match (command, view!(self)) {
+        match (command, metadata_view!(self)) {
             (Command::Init(init) | Command::InitLocalQuorums(init), _) => {
                 let belongs_to = self.metadata.as_ref().map(|metadata| &metadata.state.name);
                 self.bootstrap.init(&mut cx, &mut self.durable_state, call, &init, local_quorums, belongs_to);
@@ -67,6 +68,7 @@ impl Node {
                 cx.reply(call, reply(Err(Failure::Waiting { node: cx.name() })));
             }
             (_, None) => cx.reply(call, reply(Err(Failure::Left { node: cx.name() }))),
+            _ if let Some(reason) = refusal => cx.reply(call, reply(Err(Failure::Refused { reason }))),
             (Command::Repair(scope), Some(view)) => {
                 cx.reply(call, reply(self.repairs.begin_repair(&cx, view, scope)));
                 self.advance_anti_entropy(now, effects);
@@ -107,7 +109,9 @@ impl Node {
         self.members.draining_since = drain.then_some(since);
         let mut cx = cx!(self, now, effects);
         self.members.liveness.up().for_each(|member| cx.send(member, Body::Pong));
-        self.hints.refresh_counts(&mut cx);
+        if view!(self).is_some() {
+            self.hints.refresh_counts(&mut cx);
+        }
         cx.publish(Notice::Draining { is_draining: drain });
         cx.reply(call, Reply::Command(Ok(Done::Begun)));
     }
@@ -125,4 +129,16 @@ impl Node {
         let jobs = self.meter.measure(now, readings.into_iter().flatten().collect());
         Some(background::status(view, &self.me.name, self.admission.throttle(), jobs))
     }
+}
+
+/// Whether a command works on this node's records or hints.
+fn is_about_data(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Repair(_)
+            | Command::Verify(_)
+            | Command::DropQuarantined { .. }
+            | Command::SendHints { .. }
+            | Command::DropHints { .. }
+    )
 }

@@ -1,7 +1,7 @@
 //! Checks what the node's modules must agree on. A violation is a [`Notice::Bug`]: it fails a simulation, while the
 //! daemon logs it and keeps serving.
 
-use super::{Effects, Node, Notice, view};
+use super::{Effects, Node, Notice, metadata_view};
 use crate::interface::effect::Effect;
 use crate::metadata::ClusterState;
 use crate::metadata::invariants::Invariant;
@@ -20,7 +20,9 @@ impl Node {
 
     /// Runs after every tick, and checks that a restart would forget nothing that safety needs.
     pub(super) fn check_durable_state(&mut self, effects: &mut Effects) {
-        let (Some(view), Some(persisted)) = (view!(self), self.durable_state.submitted()) else { return };
+        let (Some(view), Some(persisted)) = (metadata_view!(self), self.durable_state.submitted()) else {
+            return;
+        };
         let active = view.state();
         let stored = &persisted.metadata.state;
         let keeps_promise = persisted

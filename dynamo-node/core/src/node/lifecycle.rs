@@ -4,7 +4,7 @@ use dynamo_types::error::Failure;
 
 use super::{
     AntiEntropy, Arc, ClusterMetadata, Coordinator, Effects, Hints, Learning, Node, Notice, Now, Proposals,
-    Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
+    Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, metadata_view, view,
 };
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::interface::effect::{Departure, Effect};
@@ -42,12 +42,16 @@ impl Node {
         }
         self.activate_metadata(now, persisted.metadata, effects);
         self.begin_membership_check(now);
+        self.resume_data(now, effects);
+        self.tick(now, effects);
+    }
+
+    /// Looks for the hints and old copies that an earlier incarnation has left.
+    fn resume_data(&mut self, now: Now, effects: &mut Effects) {
+        let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         self.hints.refresh_counts(&mut cx);
-        if let Some(view) = view!(self) {
-            self.transfers.search(&mut cx!(self, now, effects), view);
-        }
-        self.tick(now, effects);
+        self.transfers.search(&mut cx, view);
     }
 
     /// Whether to record data loss along with `newer`: either it is already known, or `newer` assigns this
@@ -79,6 +83,7 @@ impl Node {
         effects: &mut Effects,
     ) {
         let is_first = self.metadata.is_none();
+        let awaited_upgrade = !is_first && view!(self).is_none();
         if is_first {
             let has_lost_data = self.durable_state.submitted().is_some_and(|persisted| persisted.lacks_data);
             let start = match origin {
@@ -97,6 +102,12 @@ impl Node {
         if is_first && let Some(view) = view!(self) {
             // A joiner that was dismissed earlier may have leftover data.
             self.transfers.search(&mut cx!(self, now, effects), view);
+        }
+        if awaited_upgrade {
+            self.resume_data(now, effects);
+            for node in self.members.liveness.up().collect::<Vec<_>>() {
+                self.on_peer_up(now, node, effects);
+            }
         }
         let mut cx = cx!(self, now, effects);
         match origin {
@@ -142,15 +153,19 @@ impl Node {
         self.metadata = Some(metadata);
         effects.push(Effect::Publish(Notice::Adopted { version: version_id.version }));
         self.check_metadata(before.as_ref().map(|before| &before.state), effects);
-        let Some(view) = view!(self) else { return };
-        let mut cx = cx!(self, now, effects);
-        self.transfers.metadata_changed(&cx, view, before.as_ref().map(|before| &before.state));
-        self.purger.metadata_changed(view, cx.me.node);
-        self.retirement.metadata_changed(&mut cx, view);
+        let before = before.as_ref().map(|before| &before.state);
+        if let Some(view) = view!(self) {
+            let mut cx = cx!(self, now, effects);
+            self.transfers.metadata_changed(&cx, view, before);
+            self.purger.metadata_changed(view, cx.me.node);
+            self.retirement.metadata_changed(&mut cx, view);
+        }
+        let Some(view) = metadata_view!(self) else { return };
         self.proposals.metadata_changed(view);
-        if let Some(before) = &before {
-            self.learning.metadata_changed(&mut cx, view, &before.state);
-            self.hints.metadata_changed(&mut cx, view);
+        let Some(before) = before else { return };
+        self.learning.metadata_changed(&mut cx!(self, now, effects), view, before);
+        if let Some(view) = view!(self) {
+            self.hints.metadata_changed(&mut cx!(self, now, effects), view);
             self.for_each_coordinator(now, effects, &Coordinator::metadata_changed);
         }
     }
@@ -162,7 +177,7 @@ impl Node {
         let adopts = |pending: &Pending| matches!(pending, Pending::Keep(step) if matches!(**step, AfterSync::Adopt { .. }));
         self.pending.retain(|pending| !adopts(pending));
         let mut cx = cx!(self, now, effects);
-        if let Some(view) = view!(self) {
+        if let Some(view) = metadata_view!(self) {
             let node = cx.name();
             let refusal = if notice == EvictionNotice::Left {
                 Failure::Left { node }

@@ -4,7 +4,9 @@ use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::token::PartitionId;
 
 use super::progress::{StoreWrites, progress};
-use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, view};
+use super::{
+    Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, metadata_view, view,
+};
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::interface::input::shard_of_body;
 use crate::interface::message::{
@@ -59,6 +61,7 @@ impl Node {
             self.on_peer_up(now, from, effects);
         }
         match body {
+            Body::Probe(_) if self.is_serving_without_me(from) => {}
             Body::Ping => cx!(self, now, effects).send(from, Body::Pong),
             Body::Pong => self.members.on_probe_reply(&cx!(self, now, effects), from, None),
             Body::Probe(sent_us) => {
@@ -153,7 +156,7 @@ impl Node {
                 self.learning.received_from(from);
             }
             if let (Some(view), Some(ballot)) =
-                (view!(self), acceptor::ballot_of(&self.durable_state, &newer.state))
+                (metadata_view!(self), acceptor::ballot_of(&self.durable_state, &newer.state))
             {
                 self.witness.watch(&cx, view, ballot, &newer.state);
             }
@@ -206,7 +209,20 @@ impl Node {
         {
             return self.follow_purge_epochs(now, epochs, effects);
         }
-        let Some(view) = view!(self).filter(is_member) else { return };
+        let Some(view) = metadata_view!(self).filter(is_member) else { return };
+        match body {
+            Body::AskVersion(op) => {
+                let known = acceptor::known_version(&self.durable_state, view.base);
+                cx!(self, now, effects).send(from, Body::Version((op, known)));
+            }
+            Body::Consensus(message) => self.on_consensus(now, from, message, effects),
+            body => self.route_data_message(now, from, body, effects),
+        }
+    }
+
+    /// Routes a member's message about records, hints or partitions.
+    fn route_data_message(&mut self, now: Now, from: NodeId, body: Body, effects: &mut Effects) {
+        let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         match body {
             Body::Stored { op, durability, .. } if self.hints.stored(&mut cx, view, from, op, durability) => {
@@ -241,10 +257,6 @@ impl Node {
             Body::SlowDisk(_) => self.members.on_slow_disk_notice(&cx, from),
             Body::AskClock(op) => cx.send(from, Body::Clock((op, now.wall))),
             Body::Clock((op, wall)) => self.members.clocks.on_message(&cx, from, op, wall),
-            Body::AskVersion(op) => {
-                cx.send(from, Body::Version((op, acceptor::known_version(&self.durable_state, view.base))));
-            }
-            Body::Consensus(message) => self.on_consensus(now, from, message, effects),
             Body::Transfer(message) => self.on_transfer(now, from, message, effects),
             Body::Purge(message) => {
                 if let PurgeMessage::Delete { partition, .. } = message
@@ -272,7 +284,7 @@ impl Node {
     }
 
     fn on_consensus(&mut self, now: Now, from: NodeId, message: Consensus, effects: &mut Effects) {
-        let Some(view) = view!(self) else { return };
+        let Some(view) = metadata_view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         let Consensus::Answer(answer) = message else {
             return acceptor::on_message(&mut cx, &mut self.durable_state, Some(view.base), from, message);

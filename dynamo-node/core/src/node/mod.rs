@@ -31,6 +31,7 @@ use crate::admin::bootstrap::Bootstrap;
 use crate::admin::proposals::witness::Witness;
 use crate::admin::proposals::{Proposals, base_of};
 use crate::admin::rebalance::Rebalance;
+use crate::admin::required_upgrade::RequiredUpgrade;
 use crate::anti_entropy::AntiEntropy;
 use crate::config::Config;
 use crate::context::pacing::Admission;
@@ -106,6 +107,7 @@ pub struct Node {
     registration: StorageIdRegistration,
     relocation: Relocation,
     settlement: Settlement,
+    required_upgrade: RequiredUpgrade,
     learning: Learning,
     witness: Witness,
     /// Set while the node is finding out whether it is still a member.
@@ -156,7 +158,8 @@ macro_rules! cx {
         }
     };
 }
-macro_rules! view {
+/// The view for gossip, votes on the metadata and reports. Every member has it.
+macro_rules! metadata_view {
     ($node:expr) => {
         match (&$node.metadata, $node.base) {
             (Some(metadata), Some(base)) if !$node.has_left => {
@@ -166,17 +169,24 @@ macro_rules! view {
         }
     };
 }
+/// The view for all that serves or changes data. A member that awaits the required upgrade has none, so none of that runs.
+macro_rules! view {
+    ($node:expr) => {
+        $crate::node::metadata_view!($node).filter(|view| !view.state().requires_upgrade())
+    };
+}
 macro_rules! known {
     ($node:expr) => {
         GossipState {
             metadata: $node.metadata.as_ref().zip($node.base),
             actors: &$node.actors,
-            may_be_overruled: $node.members.service != $crate::interface::effect::Service::Serving
-                || view!($node).is_some_and(|view| $node.learning.is_provisional(view)),
+            may_be_overruled: $node.members.service.is_membership_in_doubt()
+                || $crate::node::metadata_view!($node)
+                    .is_some_and(|view| $node.learning.is_provisional(view)),
         }
     };
 }
-use {cx, known, view};
+use {cx, known, metadata_view, view};
 
 impl Node {
     /// Starts a node from its persistent state, and pushes its initial effects. `seed` must be fresh random
@@ -252,6 +262,7 @@ impl Node {
             registration: StorageIdRegistration::default(),
             relocation: Relocation::default(),
             settlement: Settlement::default(),
+            required_upgrade: RequiredUpgrade::default(),
             learning: Learning::default(),
             witness: Witness::default(),
             membership_check: None,
@@ -360,12 +371,12 @@ impl Node {
 
     /// What this node advises if the members that it sees as down are lost for good.
     pub fn recovery(&self, now: Now) -> Option<crate::Recovery> {
-        crate::Recovery::of(view!(self)?, now)
+        crate::Recovery::of(metadata_view!(self)?, now)
     }
 
     /// Why the running operation waits, and what ends the wait.
     pub fn stall(&self, now: Now) -> Option<String> {
-        self.rebalance.stalls.describe(view!(self)?, now)
+        self.rebalance.stalls.describe(metadata_view!(self)?, now)
     }
 
     /// When the node needs its next [`Input::Tick`]. Always later than the last tick.
@@ -387,14 +398,15 @@ impl Node {
             (self.bootstrap.deadline(), "bootstrap"),
             (self.admission.deadline(self.max_background_delay_ms()), "admission"),
         ];
-        let member_only = view!(self).map(|view| {
+        let of_member = metadata_view!(self).map(|_| {
+            [(self.members.schedule.deadline(), "probing"), (self.proposals.deadline(), "proposals")]
+        });
+        let of_data = view!(self).map(|view| {
             [
-                (self.members.schedule.deadline(), "probing"),
                 (self.hints.deadline(retry_after_ms), "hint"),
                 (self.members.replicas.deadline(retry_after_ms), "replicas"),
                 (self.members.unknown_epochs.deadline(retry_after_ms), "unknown_epochs"),
                 (self.anti_entropy.deadline(), "anti_entropy"),
-                (self.proposals.deadline(), "proposals"),
                 (
                     if self.proposals.is_idle() { self.rebalance.deadline(view.state()) } else { None },
                     "rebalance",
@@ -405,7 +417,8 @@ impl Node {
                 (self.retirement.deadline(), "retire"),
             ]
         });
-        let all = always.into_iter().chain(member_only.into_iter().flatten());
+        let all =
+            always.into_iter().chain(of_member.into_iter().flatten()).chain(of_data.into_iter().flatten());
         all.filter_map(|(deadline, module)| Some((deadline?, module))).min()
     }
 
@@ -498,7 +511,7 @@ impl Node {
         self.bootstrap.tick(&mut cx!(self, now, effects));
         self.gossip_round(now, effects);
         self.members.set_lacks_votes(self.me.node, self.durable_state.lacks_votes(self.me.node));
-        if view!(self).is_none() {
+        if metadata_view!(self).is_none() {
             return;
         }
         if self.members.schedule.overdue_ms(now.monotonic) >= self.config.down_after_ms {
@@ -507,6 +520,15 @@ impl Node {
         self.detect_failures(now, effects);
         self.members.rivals.tick(&cx!(self, now, effects));
         self.update_service(now, effects);
+        if view!(self).is_some() {
+            self.tick_data(now, effects);
+        }
+        self.advance_proposals(now, effects);
+        self.check_durable_state(effects);
+    }
+
+    /// Advances requests and background work.
+    fn tick_data(&mut self, now: Now, effects: &mut Effects) {
         self.advance_departure(now, effects);
         let mut cx = cx!(self, now, effects);
         self.members.clocks.tick(&mut cx, &self.members.liveness);
@@ -523,8 +545,6 @@ impl Node {
         self.advance_anti_entropy(now, effects);
         self.complete_catch_up(now, effects);
         self.advance_transfers(now, effects);
-        self.advance_proposals(now, effects);
-        self.check_durable_state(effects);
     }
 
     /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.
@@ -578,6 +598,7 @@ impl Node {
 
     /// Resumes hinted handoff in both directions, and anti-entropy, with a peer that is back up.
     fn on_peer_up(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
+        self.proposals.on_peer_up();
         if view!(self).is_some() {
             let mut cx = cx!(self, now, effects);
             self.members.clocks.ask(&mut cx, node);
@@ -585,7 +606,6 @@ impl Node {
         }
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
-        self.proposals.on_peer_up();
         self.hints.returned(node);
         self.hints.tick(&mut cx, view);
         self.anti_entropy.returned(node);

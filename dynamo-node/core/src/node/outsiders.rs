@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dynamo_types::id::NodeId;
 
-use super::{Effects, Node, Notice, Now, cx, known, view};
+use super::{Effects, Node, Notice, Now, cx, known, metadata_view};
 use crate::durable::EvictionNotice;
 use crate::interface::effect::Effect;
 use crate::interface::message::{Body, Delta, Digest, Envelope};
@@ -38,7 +38,7 @@ impl Node {
     /// Tells a node that it was removed, and notes if it has decided versions of its own.
     fn answer_removed_node(&mut self, now: Now, envelope: &Envelope, effects: &mut Effects) {
         let Envelope { from, version_id, ref body, .. } = *envelope;
-        let Some(view) = view!(self) else { return };
+        let Some(view) = metadata_view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         let is_forked = is_forked(view.state(), version_id);
         if let Body::Digest(digest) = body {
@@ -128,7 +128,9 @@ impl Node {
         other: &Arc<ClusterMetadata>,
         effects: &mut Effects,
     ) -> bool {
-        let Some(view) = view!(self).filter(|&view| self.learning.is_provisional(view)) else { return false };
+        let Some(view) = metadata_view!(self).filter(|&view| self.learning.is_provisional(view)) else {
+            return false;
+        };
         let state = view.state();
         let is_stored = self.durable_state.submitted().is_some_and(|stored| stored.metadata.state == *state);
         let continues = |branch: &VersionId| {

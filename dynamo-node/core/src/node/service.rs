@@ -1,6 +1,9 @@
 //! Starts and stops serving clients, as this node's membership changes.
 
-use super::{Effects, Node, Notice, Now, cx};
+use dynamo_types::id::NodeId;
+
+use super::{Effects, Node, Notice, Now, cx, metadata_view, view};
+use crate::admin::required_upgrade;
 use crate::interface::effect::Service;
 use crate::interface::message::{Body, Envelope};
 use crate::peers::MembershipCheck;
@@ -9,6 +12,30 @@ impl Node {
     /// Whether this member serves clients.
     pub fn service(&self) -> Service {
         self.members.service
+    }
+
+    /// Why this node serves nothing and what to do, if its metadata is too old.
+    pub(super) fn upgrade_refusal(&self) -> Option<String> {
+        let view = metadata_view!(self).filter(|view| view.state().requires_upgrade())?;
+        Some(required_upgrade::explain(&self.me, view, self.proposals.blocker()))
+    }
+
+    /// The same text, but only if an operator has to act.
+    pub fn upgrade_obstacle(&self) -> Option<String> {
+        let view = metadata_view!(self)?;
+        if self.members.service != Service::AwaitingUpgrade {
+            return None;
+        }
+        let is_imminent = required_upgrade::is_possible(&self.me, view) && self.proposals.blocker().is_none();
+        if is_imminent { None } else { self.upgrade_refusal() }
+    }
+
+    /// Whether a peer serves while this node awaits the upgrade. Its probes then go unanswered, so that its requests do
+    /// not wait for this node.
+    pub(super) fn is_serving_without_me(&self, peer: NodeId) -> bool {
+        view!(self).is_none()
+            && metadata_view!(self).is_some()
+            && self.members.programs.get(&peer).is_some_and(required_upgrade::serves_old_metadata)
     }
 
     pub(super) fn is_checking_membership(&self) -> bool {
@@ -63,6 +90,8 @@ impl Node {
             Service::Suspended
         } else if self.membership_check.is_some() {
             Service::Checking
+        } else if metadata.state.requires_upgrade() {
+            Service::AwaitingUpgrade
         } else {
             Service::Serving
         };

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use dynamo_types::error::ErrorCode;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::rpc::Request;
@@ -194,15 +195,16 @@ impl ShardScope<'_> {
 
     fn begin(&mut self, call: CallId, request: Request, intake: Intake) {
         let caller = Caller::Client(call);
-        let has_left = self.node.has_left;
+        let node = self.node;
         self.run(|coordinator, cx, view| {
             let Some(view) = view else {
-                let node = cx.name();
-                return cx.answer(
-                    caller,
-                    0,
-                    Err(if has_left { Failure::Left { node } } else { Failure::Waiting { node } }),
-                );
+                let failure = match node.upgrade_refusal() {
+                    // Clients try another node after this code.
+                    Some(reason) => Failure::refusal(ErrorCode::QuorumNotMet, &reason),
+                    None if node.has_left => Failure::Left { node: cx.name() },
+                    None => Failure::Waiting { node: cx.name() },
+                };
+                return cx.answer(caller, 0, Err(failure));
             };
             coordinator.begin(cx, view, caller, request, intake);
         });

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use dynamo_types::id::NodeId;
+use dynamo_types::wire::Protocol;
 use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::status::{DrainStatus, Whoami};
 
@@ -64,6 +65,8 @@ pub(super) fn status(
 }
 
 pub(super) fn whoami(cx: &Context<'_>, view: Option<View<'_>>) -> Whoami {
+    // `upgrade finish` of release 0.7 proceeds only if all members report the same protocol.
+    let awaits_upgrade = view.is_some_and(|view| view.state().requires_upgrade());
     Whoami {
         cluster: cx.me.cluster,
         node: cx.me.node,
@@ -74,6 +77,6 @@ pub(super) fn whoami(cx: &Context<'_>, view: Option<View<'_>>) -> Whoami {
         state_version: view.map(|view| view.state().version),
         program: cx.me.program.version.clone(),
         serial: None,
-        speaks: cx.me.program.speaks,
+        speaks: if awaits_upgrade { Protocol::OLDEST_LIVE } else { cx.me.program.speaks },
     }
 }

@@ -41,6 +41,7 @@ mod paper;
 mod pauses;
 mod purging;
 mod replicas;
+mod required_upgrade;
 mod resending;
 mod restarts;
 mod ring;

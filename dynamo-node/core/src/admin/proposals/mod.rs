@@ -18,13 +18,13 @@ use dynamo_types::wire::admin::Done;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::plan::Author;
 
-use super::{command, upgrade};
+use super::{command, required_upgrade, upgrade};
 use crate::context::Context;
 use crate::ids::CallId;
 use crate::interface::effect::{Effect, Notice, Reply};
 use crate::interface::message::{Body, Delta};
 use crate::metadata::consensus::{Answer, Ballot, Base, VoterSet};
-use crate::metadata::difference::Difference;
+use crate::metadata::difference::{Difference, differences};
 use crate::metadata::{ClusterMetadata, ClusterState};
 use crate::metadata_sync::proposer::{Absent, Proposer, Verdict};
 use crate::time::Instant;
@@ -47,7 +47,7 @@ const BLOCKED_PAUSE_MS: u64 = 30_000;
 /// Why a node proposes a version by itself.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Purpose {
-    /// A step of a ring change, or a new storage id or address. The warning is logged if it gets no majority.
+    /// A step of a ring change, a new storage id or address, or the required upgrade. The warning is logged if it gets no majority.
     Step { warning: &'static str },
     /// An unchanged successor, which ends an abandoned round of this proposer.
     Settle { proposer: NodeId },
@@ -68,6 +68,8 @@ pub(crate) struct Proposals {
     outcomes: Outcomes,
     not_before: Instant,
     blocked_until: Instant,
+    /// The undecided change that has blocked a proposal under the current version.
+    blocker: Option<Difference>,
 }
 
 /// A decided version, which the caller must persist.
@@ -180,6 +182,12 @@ impl Proposals {
     pub(crate) fn metadata_changed(&mut self, view: View<'_>) {
         self.outcomes.recent.push(view);
         self.blocked_until = Instant::default();
+        self.blocker = None;
+    }
+
+    /// Describes the undecided change that blocks all others, if there is one.
+    pub(crate) fn blocker(&self) -> Option<String> {
+        self.blocker.as_ref().map(describe_blocker)
     }
 
     /// Reports the outcomes that have become known. `is_provisional`: the current version may still be discarded.
@@ -211,6 +219,14 @@ impl Proposals {
             Err(_) if request.may_yet_be_decided(state) => return self.requeue(cx, request),
             Err(failure) => return cx.reply(request.call, Reply::Command(Err(failure))),
         };
+        let is_confirmation = |blocker| differences(state, &next).contains(blocker);
+        if state.requires_upgrade()
+            && !required_upgrade::is_way_out(&request.command)
+            && !self.blocker.as_ref().is_some_and(is_confirmation)
+        {
+            let reason = required_upgrade::explain(cx.me, view, self.blocker());
+            return cx.reply(request.call, Reply::Command(Err(Failure::Refused { reason })));
+        }
         let voter_set =
             if request.is_override() { reachable_voters(view, &next) } else { VoterSet::of(state) };
         let reachable = next.voters().filter(|&voter| view.members.is_not_down(voter)).count();
@@ -249,6 +265,7 @@ impl Proposals {
             Verdict::Decided(state) => Some(announce(cx, view, state)),
             Verdict::Blocked(change) => {
                 self.blocked_until = cx.now.monotonic.plus_ms(BLOCKED_PAUSE_MS);
+                self.blocker = Some(change.clone());
                 cx.publish(Notice::Blocked(describe_blocker(change)));
                 None
             }
