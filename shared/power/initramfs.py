@@ -14,12 +14,14 @@ MODULES = ("virtio_pci", "virtio_blk", "virtio_net", "crc32c_generic")
 MOUNT_POINTS = {"proc", "sys", "dev", "tmp", "data"}
 
 
-def pack(archive: Path, kernel: Path, file_system: str, programs: Mapping[str, Path], files: Mapping[str, str]) -> None:
+def pack(
+    archive: Path, kernel: Path, file_system: str, programs: Mapping[str, Path], files: Mapping[str, bytes]
+) -> None:
     """`kernel` is an unpacked Debian package. The keys of both mappings are paths in the machine."""
     busybox = shutil.which("busybox")
     if not busybox:
         raise RigError("busybox not found; install busybox-static")
-    contents = {name: text.encode() for name, text in files.items()}
+    contents = dict(files)
     for name, program in {**programs, "bin/busybox": Path(busybox)}.items():
         contents[name] = program.read_bytes()
         libraries = subprocess.run(["ldd", program], capture_output=True, text=True, check=False).stdout

@@ -65,8 +65,6 @@ class Ledger:
         self.allowed: dict[bytes, set[bytes]] = {}
         self.acknowledged = 0
         self.value_bytes = [40, 200, 200, 1000, 4000, 16000, 48000]
-        # Without this, only SET and DEL are sent.
-        self.sends_updates = True
         self.writers: list[threading.Thread] = []
         self.is_stopping = threading.Event()
 
@@ -110,10 +108,10 @@ class Ledger:
         key = b"%s%d:%d" % (self.prefix, writer, rng.randrange(KEYS_PER_WRITER))
         value = rng.randbytes(rng.choice(self.value_bytes))
         dice = rng.random()
-        if self.sends_updates and dice < 0.05:
+        if dice < 0.05:
             key = b"%s%d:count" % (self.prefix, writer)
             return (b"INCR", key), {b"%d" % (int(old or 0) + 1) for old in self.allowed.get(key, {ABSENT})}
-        if self.sends_updates and dice < 0.15:
+        if dice < 0.15:
             return (b"GETSET", key, value), {value}
         if dice > 0.8:
             return (b"DEL", key), {ABSENT}

@@ -1,5 +1,6 @@
 """A node in the virtual machine, its peers on the host, and the tools that operate them."""
 
+import json
 import os
 import random
 import re
@@ -7,6 +8,7 @@ import shlex
 import shutil
 import ssl
 import subprocess
+import tarfile
 from pathlib import Path
 
 import initramfs
@@ -19,6 +21,10 @@ ADDRESSES = {"guest": GUEST, **PEERS}
 STORE = "/data/store"
 OBJECTS = f"{STORE}/db/keyspaces/1"
 FOUND_ALONE = f"cluster init --name rig --replicas 1 --partitions 16 {GUEST}:7400"
+
+# Release 0.2 wrote this: the store of a cluster founded by FOUND_ALONE, its values, and its authority, which is valid
+# for 100 years. All scenarios use that authority and node id, so that one certificate fits every store.
+OLD_RELEASE = Path(__file__).resolve().with_name("release-0.2.tar.xz")
 
 # A starved emulator can miss the timeout of a handshake. Nothing was sent then, so the command is repeated.
 UNREACHABLE = 12
@@ -47,6 +53,9 @@ def tls_context() -> ssl.SSLContext:
     context = ssl.create_default_context(cafile="authority/ca.pem")
     context.check_hostname = False
     context.load_cert_chain("seed/admin/admin.pem", "seed/admin/admin.key")
+    # Emulated AES is slow, and Python cannot choose the cipher of TLS 1.3.
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    context.set_ciphers("ECDHE+CHACHA20")
     return context
 
 
@@ -59,8 +68,11 @@ class Rig:
         self.machine = Machine(kernel, file_system, self.rng)
         self.peers: list[subprocess.Popen[bytes]] = []
         self.env = {"PATH": os.environ["PATH"], "HOME": str(Path.cwd()), "DYNAMO_CONFIG": "seed/config.toml"}
-        self.must("cert init --dir authority --no-passphrase")
-        for name in ADDRESSES:
+        with tarfile.open(OLD_RELEASE) as archive:
+            archive.extractall()
+        node_id = Path("store/FORMAT").read_text().split()[-1]
+        self.must(f"cert issue --dir authority --role node --name guest --node-id {node_id} --out seed/guest")
+        for name in PEERS:
             self.must(f"cert issue --dir authority --role node --name {name} --out seed/{name}")
         self.must("cert issue --dir authority --role admin --name admin --out seed/admin")
         for name, address in ADDRESSES.items():
@@ -72,15 +84,12 @@ class Rig:
             subprocess.run(["ip", "address", "add", f"{address}/24", "dev", "tap0"], check=True)
 
         seed = (path for path in Path("seed").rglob("*") if path.is_file())
-        files = {str(path): path.read_text().replace(str(Path.cwd()), "") for path in seed}
-        files |= {"init": INIT, "bin/ctl": GUEST_CTL}
-        in_guest = {f"bin/{name}": programs / name for name in ("dynamo-node", "dynamo-ctl", "old-node")}
+        files = {str(path): path.read_bytes().replace(bytes(Path.cwd()), b"") for path in seed}
+        files |= {"init": INIT.encode(), "bin/ctl": GUEST_CTL.encode(), OLD_RELEASE.name: OLD_RELEASE.read_bytes()}
+        in_guest = {f"bin/{name}": programs / name for name in ("dynamo-node", "dynamo-ctl")}
         initramfs.pack(Path("initramfs"), kernel, file_system, in_guest, files)
 
         self.tls = tls_context()
-        # Emulated AES is slow, and Python cannot choose the cipher of TLS 1.3.
-        self.tls.maximum_version = ssl.TLSVersion.TLSv1_2
-        self.tls.set_ciphers("ECDHE+CHACHA20")
         self.ledger = Ledger(self.machine, self.tls, [GUEST])
 
     def reset(self, seed: str) -> None:
@@ -98,9 +107,16 @@ class Rig:
         self.machine.must("rm -rf /data/* /tmp/.cache && cp -a /seed/guest /data/etc && sync")
         shutil.rmtree(".cache", ignore_errors=True)
 
-    def ctl(self, line: str, until_cut: bool = False, program: str = "dynamo-ctl") -> tuple[int, str]:
+    def plant_old_store(self) -> None:
+        """Replaces the node's store, and the ledger's values, with those of the old release."""
+        self.stop("KILL")
+        self.machine.must(f"rm -rf {STORE} && tar -C /data -xJf /{OLD_RELEASE.name} store && sync")
+        values = json.loads(Path("values.json").read_text())
+        self.ledger.allowed = {key.encode(): {value.encode()} for key, value in values.items()}
+
+    def ctl(self, line: str, until_cut: bool = False) -> tuple[int, str]:
         """Runs a tool on the host, and returns its exit status and output."""
-        command = [str(self.programs / program), "--timeout", f"{TIMEOUT_SECONDS}s", *shlex.split(line)]
+        command = [str(self.programs / "dynamo-ctl"), "--timeout", f"{TIMEOUT_SECONDS}s", *shlex.split(line)]
         for _ in range(8):
             with Path("ctl.out").open("w") as output, Path("ctl.err").open("w") as errors:
                 process = subprocess.Popen(
@@ -118,16 +134,16 @@ class Rig:
     def succeeds_before_cut(self, line: str) -> bool:
         return self.ctl(line, until_cut=True)[0] == 0
 
-    def must(self, line: str, error: type[Exception] = RigError, program: str = "dynamo-ctl") -> str:
-        status, output = self.ctl(line, program=program)
+    def must(self, line: str, error: type[Exception] = RigError) -> str:
+        status, output = self.ctl(line)
         if status:
-            raise error(f"`{program} {line}` exited with {status}: {output}")
+            raise error(f"`dynamo-ctl {line}` exited with {status}: {output}")
         return output.strip()
 
-    def start(self, program: str = "dynamo-node") -> str | None:
+    def start(self) -> str | None:
         """Starts the node. Returns the result of its recovery, or None if the power goes first."""
         seen = len(self.machine.console())
-        node = f'{program} run --config /data/etc/node.toml & echo $! >/tmp/pid; wait $!; echo "exited $?"'
+        node = 'dynamo-node run --config /data/etc/node.toml & echo $! >/tmp/pid; wait $!; echo "exited $?"'
         self.machine.run(f"({node}) >/dev/console 2>&1 &")
 
         def logged(pattern: str) -> list[str]:

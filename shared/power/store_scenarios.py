@@ -7,7 +7,7 @@ from disk import at_flush
 from errors import Fault, RigError
 from ledger import Ledger
 from machine import GUEST
-from rig import FOUND_ALONE, OBJECTS, STORE, Rig, tls_context
+from rig import FOUND_ALONE, OBJECTS, STORE, Rig
 
 # Bytes by which a flush is recognised.
 TABLE = b"LSM\x03"
@@ -134,38 +134,34 @@ def empty_manifest(rig: Rig) -> None:
 
 
 def migration(rig: Rig) -> None:
-    """Cuts the first start on an old release's store, `upgrade finish`, and the conversion that follows it."""
-    # The old gateway has neither updates nor TLS 1.2.
-    rig.ledger.sends_updates = False
-    rig.ledger.tls = tls_context()
-    rig.start("old-node")
-    rig.must(FOUND_ALONE, program="old-ctl")
-    rig.ledger.load(400)
-    rig.stop()
-    old_format = store_format(rig)
-
-    rig.machine.arm(at_flush(rig.rng.randrange(25)))
-    rig.start()
-    rig.machine.cut()
-    rig.recover()
-
-    finish = "upgrade finish --confirm=rig"
-    for flushes in range(6), range(6, 30):
-        is_raised = store_format(rig) != old_format
-        rig.ledger.start(10)
-        rig.machine.arm(at_flush(rig.rng.choice(flushes), b"" if is_raised else FORMAT_FILE))
-        rig.succeeds_before_cut(finish)
+    """Cuts the first start on an old release's store, the upgrade that the node makes alone, and `upgrade finish`."""
+    for marker, flushes in (b"", range(25)), (FORMAT_FILE, range(6)), (FORMAT_FILE, range(6, 30)):
+        rig.plant_old_store()
+        rig.machine.arm(at_flush(rig.rng.choice(flushes), marker))
+        rig.start()
+        rig.ledger.start()
         rig.machine.await_cut()
         rig.recover()
-    rig.must(finish, Fault)
-    if store_format(rig) == old_format:
-        raise Fault(f"the store still has the format `{old_format}`")
+        check_listing(rig)
 
-    # A listing reads the key index, which the migration has built.
+    finish = "upgrade finish --confirm=rig"
+    unfinished = store_format(rig)
+    rig.ledger.start(10)
+    rig.machine.arm(at_flush(rig.rng.randrange(6), FORMAT_FILE))
+    rig.succeeds_before_cut(finish)
+    rig.machine.await_cut()
+    rig.recover()
+    rig.must(finish, Fault)
+    if store_format(rig) == unfinished:
+        raise Fault(f"the store still has the format `{unfinished}`")
+    rig.must("repair verify --wait", Fault)
+
+
+def check_listing(rig: Rig) -> None:
+    """A listing reads the key index, which the migration has built."""
     listed = {key.encode() for key in rig.must("keys --bucket redis-0 -o name", Fault).split()}
     if wrong := [key for key, values in rig.ledger.allowed.items() if (key in listed) not in map(bool, values)]:
         raise Fault(f"the listing is wrong about {len(wrong)} keys, such as {wrong[:3]}")
-    rig.must("repair verify --wait", Fault)
 
 
 def store_format(rig: Rig) -> str:
