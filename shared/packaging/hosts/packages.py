@@ -7,7 +7,7 @@ from pathlib import Path
 from rig import run
 
 REPOSITORY = Path(__file__).resolve().parents[3]
-OLD_VERSION, OLD_COMMIT = "0.6", "974b54f"
+OLD_VERSION, OLD_COMMIT = "0.7", "e5de92c"
 PACK = ["cargo", "deb", "-p", "dynamo-node", "--compress-type", "gzip", "--compress-system", "--fast", "--output"]
 
 
