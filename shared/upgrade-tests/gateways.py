@@ -6,23 +6,17 @@ import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import TIMEOUT_SECONDS, Releases, empty_cluster, is_at_least, require_of_each, run, wait_until
+from cluster import TIMEOUT_SECONDS, empty_cluster, require_all, run, wait_until
 
 REDIS_COMMANDS = [
     *["ping", "set a 1", "get a", "set a 2 get", "set b x ex 900", "persist b", "ttl b", "expireat b 4000000000"],
     *["expiretime b", "set b y keepttl", "expiretime b", "mset c 3 d 4", "mget a c none", "exists a c none"],
     *["type a", "type none", "strlen b", "getrange b 0 0", "getset c 5", "getdel c", "get c", "del a d none"],
     *["setex e 900 v", "getex e persist", "touch e", "unlink e", "ttl e", "select 1", "set f 1", "get b", "get f"],
-]
-
-REDIS_COMMANDS_SINCE_0_3 = [
-    "select 1",
     *["set g 1 nx", "set g 2 nx", "set g 3 xx get", "incr g", "decrby g 2", "incrbyfloat g 0.5", "append g x", "get g"],
     *["sadd s a b", "srem s a z", "smembers s", "type s", "hset h a 1", "hincrby h a 2", "hgetall h", "del s h"],
     *["multi", "incr n", "expire n 900 nx", "exec", """eval "return redis.call('incr', KEYS[1])" 1 n"""],
-]
-
-REDIS_COMMANDS_SINCE_0_4 = [
+    "select 0",
     *["set from 1", "expireat from 4000000000", "set to 2", "rename from to", "get to", "expiretime to"],
     *["exists from", "rename from to", "rename to to", "sadd tags a", "rename tags to", "smembers to", "ttl to"],
     *["hset row a 1", "rename row to", "hgetall to", "role", "sentinel get-master-addr-by-name none"],
@@ -47,9 +41,6 @@ HTTP_REQUESTS = [
     ("GET", "/default/keys/k", None),
     ("GET", "/none/keys/k", None),
     ("GET", "", None),
-]
-
-HTTP_REQUESTS_SINCE_0_3 = [
     ("POST", "/redis-0/counters/visits", '{"increment": 5}'),
     ("GET", "/redis-0/counters/visits", None),
     ("POST", "/redis-0/sets/cart", '{"add": ["milk"]}'),
@@ -64,26 +55,18 @@ HTTP_REQUESTS_SINCE_0_3 = [
 STABLE_FIELDS = (".key", ".value", ".code", ".status", ".end", ".failed", ".name")
 
 
-def gateways(releases: Releases, new: Path) -> str:
-    before = {release: set(gateway_results(old, release)) for release, old in releases.items()}
-    # Later releases only append requests, so the newest one's cover all.
-    return require_of_each("HTTP and Redis results", before, set(gateway_results(new, [*releases][-1])))
+def gateways(old: Path, new: Path) -> str:
+    return require_all("HTTP and Redis results", set(gateway_results(old)), set(gateway_results(new)))
 
 
-def gateway_results(programs: Path, release: str) -> Iterator[str]:
+def gateway_results(programs: Path) -> Iterator[str]:
     with empty_cluster(programs) as cluster:
         configs = sorted(cluster.home.glob("cluster/node-*/node.toml"))
         nodes = [tomllib.loads(config.read_text())["gateway"] for config in configs]
-        http_address, redis_address = nodes[0]["http_listen"], nodes[0]["redis_listen"]
-        yield from http_results(http_address, HTTP_REQUESTS)
-        yield from redis_results(redis_address, REDIS_COMMANDS)
-        if is_at_least(release, "0.3"):
-            yield from redis_results(redis_address, REDIS_COMMANDS_SINCE_0_3)
-            yield from http_results(http_address, HTTP_REQUESTS_SINCE_0_3)
-        if is_at_least(release, "0.4"):
-            yield from redis_results(redis_address, REDIS_COMMANDS_SINCE_0_4)
-            name = cluster.ctl("status", "--jq", ".cluster").strip()
-            yield from sentinel_results([node["redis_listen"] for node in nodes], name)
+        # The first Redis write creates the bucket that some HTTP requests use.
+        yield from redis_results(nodes[0]["redis_listen"], REDIS_COMMANDS)
+        yield from http_results(nodes[0]["http_listen"], HTTP_REQUESTS)
+        yield from sentinel_results([node["redis_listen"] for node in nodes], cluster.name())
 
 
 def redis_results(address: str, commands: list[str]) -> Iterator[str]:

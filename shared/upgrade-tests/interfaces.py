@@ -1,4 +1,4 @@
-"""Commands, output fields and the client crate. Additions and new wording are allowed."""
+"""Commands and output fields. Additions and new wording are allowed."""
 
 import json
 import re
@@ -6,12 +6,10 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-from cluster import PROGRAMS, ROOT, Releases, empty_cluster, require_all, require_of_each, run
+from cluster import PROGRAMS, ROOT, attempt, require_all
+from released import RELEASE
 
-
-def client_crate(program: Path, programs: Path) -> str:
-    with empty_cluster(programs) as cluster:
-        return f"the program prints {run(program, env=cluster.env).strip()}"
+Command = tuple[str, ...]
 
 
 def output_fields(old: Path, new: Path) -> str:
@@ -23,15 +21,24 @@ def output_fields(old: Path, new: Path) -> str:
     return require_all("fields", set(before), {field for field in now if now[field] & before.get(field, set())})
 
 
-def command_line(releases: Releases, new: Path) -> str:
-    before: dict[str, set[str]] = {release: set() for release in releases}
-    now: set[str] = set()
+def command_line(old: Path, new: Path) -> str:
+    """The release notes must name whatever is no longer accepted."""
     require_every_command(new)
-    for release, old in releases.items():
-        for command in (command for program in PROGRAMS for command in commands_from(old, program)):
-            for programs, words in (old, before[release]), (new, now):
-                words.update(" ".join([*command, word]) for word in accepted_words(help_of(programs, *command)))
-    return require_of_each("flags, arguments, values and variables", before, now)
+    notes = (ROOT / "shared/docs/reference/release-notes.md").read_text().partition(f"## Changes in {RELEASE}")[0]
+
+    def is_announced(name: str) -> bool:
+        return bool(re.search(rf"(?<![\w-]){re.escape(name)}`", notes))
+
+    before: set[str] = set()
+    now: set[str] = set()
+    for command in (command for program in PROGRAMS for command in commands_from(old, program)):
+        if not help_of(new, *command) and is_announced(" ".join(command[1:])):
+            continue
+        words = set(accepted_words(help_of(old, *command)))
+        accepted = set(accepted_words(help_of(new, *command)))
+        before.update(" ".join([*command, word]) for word in words if word in accepted or not is_announced(word))
+        now.update(" ".join([*command, word]) for word in accepted)
+    return require_all("flags, arguments, values and variables", before, now)
 
 
 def require_every_command(programs: Path) -> None:
@@ -43,10 +50,11 @@ def require_every_command(programs: Path) -> None:
 
 @cache
 def help_of(programs: Path, program: str, *words: str) -> str:
-    return run(programs / program, *words, "--help", env={"COLUMNS": "200"})
+    """Is empty if there is no such command."""
+    return attempt(programs / program, *words, "--help", env={"COLUMNS": "200"}).stdout
 
 
-def commands_from(programs: Path, *command: str) -> Iterator[tuple[str, ...]]:
+def commands_from(programs: Path, *command: str) -> Iterator[Command]:
     """The command and all below it, under headings such as `Commands:` and `Data commands:`."""
     yield command
     listed = "".join(re.findall(r"(?mi)^(?:\w+ )*commands:\n((?:.+\n)+)", help_of(programs, *command)))

@@ -1,4 +1,4 @@
-"""The programs of earlier releases. As a script, it prints the directory of the release that it is given."""
+"""The programs of the last release. Earlier releases are checked only through their fixtures."""
 
 import os
 import shutil
@@ -9,20 +9,21 @@ from pathlib import Path
 
 from cluster import PROGRAMS, ROOT
 
-COMMITS = {"0.1": "314a506", "0.2": "739000f", "0.3": "2e9501f", "0.4": "1ad7844", "0.5": "ece4036", "0.6": "974b54f"}
+RELEASE = "0.7"
+COMMIT = "e5de92c"
 
 
-def released_programs(release: str) -> Path | None:
-    """Finds or builds a release. Returns None if the clone lacks its commit."""
+def released_programs() -> Path:
+    """Finds or builds the release."""
     if named := os.environ.get("DYNAMO_RELEASES"):
-        return Path(named, release).resolve()
-    programs = ROOT / "target/releases" / release
+        return Path(named, RELEASE).resolve()
+    programs = ROOT / "target/releases" / RELEASE
     if all((programs / name).exists() for name in PROGRAMS):
         return programs
-    archive = subprocess.run(["git", "archive", COMMITS[release]], cwd=ROOT, capture_output=True, check=False)
+    archive = subprocess.run(["git", "archive", COMMIT], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
-        return None
-    print(f"building release {release} from git history", file=sys.stderr)
+        sys.exit(f"error: this clone lacks release {RELEASE}\nhint: fetch commit {COMMIT}, or set DYNAMO_RELEASES")
+    print(f"building release {RELEASE} from git history", file=sys.stderr)
     programs.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=programs.parent) as source:
         subprocess.run(["tar", "-x"], cwd=source, input=archive.stdout, check=True)
@@ -32,8 +33,3 @@ def released_programs(release: str) -> Path | None:
         for name in PROGRAMS:
             shutil.move(Path(source, "target/debug", name), programs / name)
     return programs
-
-
-if __name__ == "__main__":
-    wanted = sys.argv[1]
-    print(released_programs(wanted) or sys.exit(f"error: fetch commit {COMMITS[wanted]}, or set DYNAMO_RELEASES"))

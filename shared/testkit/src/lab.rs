@@ -6,7 +6,7 @@ use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use rustix::fs::{StatVfsMountFlags, statvfs};
 use tempfile::TempDir;
@@ -63,11 +63,6 @@ impl Lab {
     /// The path of a workspace binary.
     pub fn bin(&self, name: &str) -> PathBuf {
         binaries::path(name)
-    }
-
-    /// Runs binaries from another release's directory from now on. `None` switches back to the workspace's.
-    pub fn install(&self, dir: Option<&Path>) {
-        *self.home.installed.lock().unwrap_or_else(PoisonError::into_inner) = dir.map(Path::to_owned);
     }
 
     /// A command that runs a workspace binary in this home.
@@ -172,8 +167,6 @@ impl Lab {
 #[derive(Debug)]
 pub(crate) struct Home {
     path: PathBuf,
-    /// A directory of binaries to use instead of the workspace's.
-    installed: Mutex<Option<PathBuf>>,
     tools: OptionalTools,
     /// Removes the directory on drop. `path` is its canonical path.
     _folder: TempDir,
@@ -198,8 +191,7 @@ impl Home {
         let dir =
             tempfile::Builder::new().prefix("dynamo-lab-").tempdir_in(parent).expect("a temporary folder");
         let path = fs::canonicalize(dir.path()).expect("it was just made");
-        let home =
-            Self { path, installed: Mutex::default(), tools: OptionalTools::hide(parent), _folder: dir };
+        let home = Self { path, tools: OptionalTools::hide(parent), _folder: dir };
         for place in ["config", "state", "cache", "data"] {
             fs::create_dir(home.place(place)).expect("the folder is empty");
         }
@@ -217,8 +209,7 @@ impl Home {
 
     /// A command that uses this home and inherits none of the user's settings.
     pub(crate) fn command(&self, name: &str) -> Command {
-        let installed = self.installed.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        self.prepared(Command::new(installed.map_or_else(|| binaries::path(name), |dir| dir.join(name))))
+        self.prepared(Command::new(binaries::path(name)))
     }
 
     fn prepared(&self, mut command: Command) -> Command {
