@@ -10,7 +10,6 @@
 //! | [`context`] | The opaque causal context that get returns and put takes |
 //! | [`sent_once`] | Puts that a client never retried |
 //! | [`error`] | Errors returned by nodes |
-//! | [`text`] | Text file encodings |
 //! | [`quantity`] | Parsers for durations and sizes |
 //! | [`map`] | The client's view of members, preference lists and buckets |
 //! | [`wire`] | Framing and the client, admin and status protocols |
@@ -32,6 +31,5 @@ pub mod quorum;
 pub mod redis;
 pub mod risk;
 pub mod sent_once;
-pub mod text;
 pub mod token;
 pub mod wire;

@@ -28,7 +28,8 @@ pub(crate) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Proble
     };
     // Checkpoints grow with progress, so there is no size limit. Streaming rejects an invalid file without
     // reading all of it.
-    let text = dynamo_files::TextReader::new(file).map_err(|error| Problem::unreadable(path, &error))?;
+    let text =
+        dynamo_files::text::TextReader::new(file).map_err(|error| Problem::unreadable(path, &error))?;
     serde_json::from_reader(BufReader::new(text)).map(Some).map_err(|error| {
         if error.is_io() {
             return Problem::unreadable(path, &error.into());

@@ -68,7 +68,7 @@ pub async fn context_in(path: &Path) -> Result<Context, Problem> {
             .because(reason)
             .with_hint("create one with `dynamo-ctl get KEY --context-out FILE`")
     };
-    let text = dynamo_types::text::decode(&text).map_err(|error| invalid(error.to_string()))?;
+    let text = dynamo_files::text::decode(&text).map_err(|error| invalid(error.to_string()))?;
     if text.trim().is_empty() {
         return Err(invalid("the file is empty".to_owned()));
     }
@@ -129,7 +129,7 @@ impl Drop for ContextFile {
 /// Like [`bytes()`], decoded from any supported text encoding.
 pub async fn text(path: &Path, bytes_max: usize) -> Result<String, Problem> {
     let bytes = bytes(path, bytes_max).await?;
-    dynamo_types::text::decode(&bytes).map_err(|error| {
+    dynamo_files::text::decode(&bytes).map_err(|error| {
         Problem::usage(format!("cannot read {} as text", path.display())).because(error.to_string())
     })
 }

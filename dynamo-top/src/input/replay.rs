@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-use dynamo_files::TextReader;
+use dynamo_files::text::TextReader;
 use dynamo_types::wire::Protocol;
 use flate2::bufread::MultiGzDecoder;
 

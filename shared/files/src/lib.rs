@@ -4,19 +4,16 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 mod durable;
-mod text_reader;
+pub mod text;
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use dynamo_types::text;
-
 pub use self::durable::{
     Writers, copy, create_directory, replace, sync_directory, take_place, write, write_cache,
 };
-pub use self::text_reader::TextReader;
 
 /// The size limit for configuration, certificate and key files, far above their normal size.
 pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -25,7 +22,7 @@ pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
 const GROUP_AND_OTHERS: u32 = 0o077;
 const GROUP_READ: u32 = 0o040;
 
-/// Reads a configuration file in any encoding that [`dynamo_types::text`] supports. Fails as soon as the size limit
+/// Reads a configuration file in any encoding that [`text`] supports. Fails as soon as the size limit
 /// is exceeded, because the file may be an endless stream.
 pub fn read_text(path: &Path) -> io::Result<String> {
     read_text_from(File::open(path)?)
@@ -33,7 +30,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 
 /// Like [`read_text`], from a stream.
 pub fn read_text_from(source: impl Read) -> io::Result<String> {
-    text::decode(&read(source)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
+    Ok(text::decode(&read(source)?)?)
 }
 
 /// Reads a stream of up to [`TEXT_BYTES_MAX`] bytes.

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_client::{Client, GetOptions};
-use dynamo_types::text::{self, NotText};
 use dynamo_types::wire::client::Sibling;
 
 use self::parse::{List, Parser};
@@ -119,9 +118,7 @@ impl Reader<'_> {
     }
 
     fn names(&self, end: u8) -> Parsed {
-        // Keys may be binary. Such a list cannot have come from an editor, so it needs no decoding.
-        if end == 0 || matches!(text::decode(self.input), Err(NotText::Other { .. } | NotText::Binary { .. }))
-        {
+        if end == 0 || parse::is_binary(self.input) {
             return self.parser.separated(self.input, end);
         }
         self.parse(ListFormat::Text)

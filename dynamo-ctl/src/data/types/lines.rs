@@ -4,13 +4,11 @@ use std::ffi::OsStr;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 
+use dynamo_files::text::{decode, has_bom};
 use dynamo_types::key::Value;
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;
-
-/// Byte order marks: UTF-8, then UTF-16.
-const MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
 
 // How members, fields and values are written.
 #[derive(Debug, Clone, Copy, Default, Args)]
@@ -56,7 +54,7 @@ impl Lines {
             let item = |(number, record)| item(record).map_err(|why| format!("item {number}: {why}"));
             return (1..).zip(records).map(item).collect();
         }
-        let text = has_mark(input).then(|| dynamo_types::text::decode(input)).transpose();
+        let text = has_bom(input).then(|| decode(input)).transpose();
         let text = text.map_err(|error| error.to_string())?;
         let text = text.as_ref().map_or(input, String::as_bytes);
         let end = if text.contains(&b'\n') { b'\n' } else { b'\r' };
@@ -117,7 +115,7 @@ impl Lines {
             || !self.null
                 && (likely_mistake(&record).is_some()
                     || record.contains(&b'\n')
-                    || has_mark(&record)
+                    || has_bom(&record)
                     || matches!(parts.as_slice(), [field, _] if field.contains(&b'\t')));
         if is_ambiguous && !output.is_terminal {
             return Ok(false);
@@ -134,10 +132,6 @@ fn likely_mistake(line: &[u8]) -> Option<&'static str> {
     } else {
         line.contains(&b'\r').then_some("contains a carriage return")
     }
-}
-
-fn has_mark(text: &[u8]) -> bool {
-    MARKS.iter().any(|mark| text.starts_with(mark))
 }
 
 /// Pairs up alternating fields and values.

@@ -12,7 +12,7 @@ use dynamo_node::Config;
 use dynamo_node::fuzz::install::settings;
 use dynamo_transport::{Authority, Clock, Credentials, Identity, Subject, Window, authority};
 use dynamo_types::id::{ClusterId, NodeId};
-use dynamo_types::text::decode;
+use dynamo_files::text::decode;
 
 libfuzzer_sys::fuzz_target!(init: dynamo_fuzz::write_seeds(seeds), |input: &[u8]| check(input));
 

@@ -3,7 +3,7 @@
 //!
 //! Errors never quote the input, which may be a private key.
 
-use dynamo_types::text;
+use dynamo_files::text;
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::path::Path;

@@ -8,13 +8,12 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use std::borrow::Cow;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use dynamo_types::text::{self, Encoding};
+use dynamo_files::text;
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;
@@ -82,20 +81,22 @@ impl ListFormat {
     }
 
     pub(super) fn guess(input: &[u8]) -> Self {
-        let marked = text::marked(input);
-        let has_mark = marked.is_ok_and(|(_, length)| length > 0);
-        if !has_mark && !input.ends_with(b"\n") && input.contains(&0) {
-            // Unmarked UTF-16 would be read as one key per letter.
-            return if marked.is_err() && input.contains(&b'\n') { Self::Text } else { Self::Nul };
+        let has_bom = text::has_bom(input);
+        if is_wide_text(input) {
+            // It has a NUL, so it is refused as text.
+            return Self::Text;
         }
-        let Ok(plain) = without_mark(input) else { return Self::Text };
+        if !has_bom && !input.ends_with(b"\n") && input.contains(&0) {
+            return Self::Nul;
+        }
+        let Ok(plain) = text::transcode(input) else { return Self::Text };
         let start: Vec<u8> =
             plain.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).take(2).collect();
         if matches!(*start, [b'{', b'"'] | [b'[', b'"' | b'{' | b']']) {
             Self::Json
         } else if table::has_header(&plain) {
             Self::Csv
-        } else if has_mark || (input.contains(&b'\r') && text::decode(input).is_ok()) {
+        } else if has_bom || (input.contains(&b'\r') && text::decode(input).is_ok()) {
             Self::Text
         } else {
             Self::Lines
@@ -111,19 +112,20 @@ impl Parser {
         given: Option<ListFormat>,
     ) -> Result<(List, ListFormat), String> {
         let format = given.unwrap_or_else(|| ListFormat::guess(input));
+        let transcoded = || text::transcode(input).map_err(|error| error.to_string());
         let list = match format {
             ListFormat::Lines => self.separated(input, b'\n')?,
             ListFormat::Text => {
                 let text = text::decode(input).map_err(|error| error.to_string())?;
-                let is_ambiguous = has_mixed_line_ends(&without_mark(input)?);
+                let is_ambiguous = has_mixed_line_ends(&transcoded()?);
                 List { is_ambiguous, ..self.separated(text.as_bytes(), b'\n')? }
             }
             ListFormat::Nul if input.last().is_some_and(|&last| last != 0) => {
                 return Err("the last key does not end with NUL, so it may be truncated".to_owned());
             }
             ListFormat::Nul => self.separated(input, 0)?,
-            ListFormat::Csv => table::parse(self, &without_mark(input)?)?,
-            ListFormat::Json => json::parse(self, &without_mark(input)?)?,
+            ListFormat::Csv => table::parse(self, &transcoded()?)?,
+            ListFormat::Json => json::parse(self, &transcoded()?)?,
         };
         if list.is_ambiguous && given.is_none() {
             let sign = match format {
@@ -169,12 +171,16 @@ fn json_key(bytes: &JsonBytes) -> Result<Key, String> {
     Key::new(bytes.bytes()?).map_err(|error| error.to_string())
 }
 
-/// Unlike [`text::decode`], keeps carriage returns and invalid UTF-8, which may be part of a key.
-fn without_mark(input: &[u8]) -> Result<Cow<'_, [u8]>, String> {
-    match text::marked(input) {
-        Ok((Encoding::Utf8, mark)) => Ok(input.get(mark..).unwrap_or_default().into()),
-        _ => text::decode(input).map(|text| text.into_bytes().into()).map_err(|error| error.to_string()),
-    }
+/// Whether the input has binary keys, and so cannot have come from an editor.
+pub(super) fn is_binary(input: &[u8]) -> bool {
+    !text::has_bom(input) && !is_wide_text(input) && text::decode(input).is_err()
+}
+
+/// Whether the input looks like lines in UTF-16 without a byte order mark, or in UTF-32. Split at NUL, each letter would be a key.
+fn is_wide_text(input: &[u8]) -> bool {
+    let is_wide =
+        matches!(input, [0, 1..=255, 0, 1..=255, ..] | [1..=255, 0, 1..=255, 0, ..] | [0, 0, 0xfe, 0xff, ..]);
+    is_wide && input.contains(&b'\n')
 }
 
 /// An editor ends all lines alike. Other carriage returns may belong to keys.

@@ -51,6 +51,12 @@ fn truncated_and_invalid_lists_are_rejected() {
     for input in [
         &b"ab\0cd"[..],
         b"a\0b\0\n\0",
+        b"\0a\0b\0\n",
+        b"\xff\xfe\0\0a\0\0\0\n\0\0\0",
+        b"\0\0\xfe\xff\0\0\0a\0\0\0\n",
+        b"\xff\xfea\0\n\0b",
+        b"\xff\xfea\0\x3d\xd8\n\0",
+        b"\xff\xfek\0e\0y\0\n\0a\0\x3d\xd8\n\0",
         br#"{"key": "a"} {"key": "#,
         br#"{"name": "a"}"#,
         br#"{"key": {"utf8": "a"}, "schema": 9}"#,

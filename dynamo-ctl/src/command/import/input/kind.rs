@@ -3,7 +3,7 @@
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use clap::{Args, ValueEnum};
-use dynamo_files::TextReader;
+use dynamo_files::text::{NotText, TextReader, decode};
 
 use super::table::{Columns, Layout, Table};
 use super::unpack::unpack;
@@ -58,6 +58,9 @@ pub(super) fn detect(source: impl Read + Send + 'static, wanted: &FormatArgs) ->
     let (unpacked, packing) = unpack(source)?;
     let mut text = TextReader::new(unpacked)?;
     let start = read_sample(&mut text, wanted.format)?;
+    if start.iter().take_while(|&&byte| byte != b'\n').any(|&byte| byte == 0) {
+        return Err(NotText::Nul { line: 1 }.into());
+    }
     let whole = Cursor::new(start.clone()).chain(text);
     // Some spreadsheets and legacy programs end lines with a bare CR.
     let is_truncated = start.len() as u64 >= SAMPLE_BYTES && start.last() == Some(&b'\r');
@@ -122,7 +125,7 @@ fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout
     let is_whole = (start.len() as u64) < SAMPLE_BYTES;
     let end = if is_whole { None } else { start.iter().rposition(|byte| *byte == b'\n') };
     let lines = start.get(..end.unwrap_or(start.len())).unwrap_or_default();
-    dynamo_types::text::decode(lines).map_err(|error| error.to_string())?;
+    decode(lines).map_err(|error| error.to_string())?;
     Layout::of(lines, &wanted.columns, separators)
 }
 
@@ -305,12 +308,28 @@ mod tests {
             (b"milk\n", columns(None, None, false), "expected JSON, or CSV or TSV"),
             (b"key;value\na;gr\xfc\xdfe\n", columns(None, None, false), "line 2 is not UTF-8"),
             (b"key,value\na,\0\n", columns(None, None, false), "NUL byte"),
+            (b"PK\x03\x04\x14\0", columns(None, None, false), "the file is binary"),
+            (b"{\0}\0\n\0", columns(None, None, false), "UTF-16 without a byte order mark"),
         ] {
             let error = read_with(saved, &format).unwrap_err();
             assert!(
                 error.contains(why) && !error.starts_with(|first: char| first.is_ascii_digit()),
                 "{error}"
             );
+        }
+    }
+
+    #[test]
+    fn invalid_utf16_is_never_imported() {
+        for text in ["\u{feff}key,value\na,😀\n", "\u{feff}{\"key\":\"a\",\"value\":\"😀\"}\n"] {
+            let units: Vec<u16> = text.encode_utf16().collect();
+            let whole: Vec<u8> = units.iter().copied().flat_map(u16::to_le_bytes).collect();
+            let unpaired: Vec<u8> =
+                units.into_iter().filter(|&unit| unit != 0xde00).flat_map(u16::to_le_bytes).collect();
+            assert_eq!(read(&whole).unwrap()[0].2, "😀");
+            for saved in [&unpaired[..], &whole[..whole.len() - 1]] {
+                assert!(read(saved).unwrap_err().contains("not valid UTF-16"), "{text}");
+            }
         }
     }
 

@@ -92,7 +92,7 @@ fn password(args: &RedisArgs) -> Result<Option<String>, Problem> {
         return Ok(std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()));
     };
     let bytes = read(path)?;
-    let text = dynamo_types::text::decode(&bytes).map_err(|error| {
+    let text = dynamo_files::text::decode(&bytes).map_err(|error| {
         Problem::usage(format!("cannot read {}", path.display())).because(error.to_string())
     })?;
     Ok(Some(text.trim_end_matches(['\r', '\n']).to_owned()))
