@@ -118,6 +118,5 @@ assert "no database 20" in ctl(9, "import", url).stderr
 shell("dynamo-ctl bucket set far --linearizable")
 same((imported(0, f"{url}/20", "--bucket", "far")["written"], shell("dynamo-ctl get far -b far")), (1, "away"))
 assert "Redis Cluster" in ctl(9, "import", f"redis://127.0.0.1:{start_redis('--cluster-enabled', 'yes', '--cluster-port', '0')}").stderr
-shell(f"redis-cli -p {number} --rdb dump.rdb && gzip -k dump.rdb")
-for file in ("dump.rdb", "dump.rdb.gz"):
-    assert "redis-server --dir" in ctl(2, "import", file).stderr
+shell(f"redis-cli -p {number} --rdb dump.rdb")
+assert "the file is binary" in ctl(2, "import", "dump.rdb").stderr

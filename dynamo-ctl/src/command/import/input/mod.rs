@@ -123,7 +123,8 @@ fn unknown_format(path: &Path, error: &io::Error) -> Problem {
     Problem::new(Exit::Usage, "no-records", format!("cannot import {name}"))
         .because(error.to_string())
         .with_hint(
-            "see `man dynamo-ctl-import` for supported formats and how to convert data from other stores",
+            "import reads JSON, CSV and TSV, also in gzip or zstd: convert or unpack other files, such as spreadsheets; \
+             see `man dynamo-ctl-import`",
         )
 }
 

@@ -1,4 +1,4 @@
-//! Decompresses gzip and zstd input. For other archives, the error says how to unpack them.
+//! Decompresses gzip and zstd input.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -6,51 +6,22 @@ use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-/// Magic numbers of unsupported formats, with advice for each.
-const UNSUPPORTED: [(&[u8], &str); 7] = [
-    (
-        b"PK\x03\x04",
-        "the input is a spreadsheet or a zip archive: save it as CSV, or unpack it (`unzip -p FILE | \
-         dynamo-ctl import`)",
-    ),
-    (b"\xfd7zXZ\0", "xz is not supported: use `xz -dc FILE | dynamo-ctl import`"),
-    (b"BZh", "bzip2 is not supported: use `bzip2 -dc FILE | dynamo-ctl import`"),
-    (b"PAR1", "the input is Parquet: convert it to CSV or JSON first"),
-    (b"REDIS00", RDB_ADVICE),
-    (b"VALKEY0", RDB_ADVICE),
-    (
-        b"*2\r\n$",
-        "the input is Redis commands: load it into a server with `redis-cli --pipe`, then run `dynamo-ctl import redis://HOST:PORT`",
-    ),
-];
-
-const RDB_ADVICE: &str = "the input is an RDB file: serve it with `redis-server --dir DIRECTORY --dbfilename FILE --bind 127.0.0.1 \
-    --port 6390 --save ''`, then run `dynamo-ctl import redis://127.0.0.1:6390`";
-
 /// Returns a reader of the decompressed input, and the name of the compression format, if any.
 pub(super) fn unpack(
-    packed: impl Read + Send + 'static,
+    mut packed: impl Read + Send + 'static,
 ) -> io::Result<(Box<dyn Read + Send>, Option<&'static str>)> {
-    let (start, whole) = check_magic(packed)?;
-    let (unpacked, format): (Box<dyn Read + Send>, _) = match start.as_slice() {
-        [0x1f, 0x8b, ..] => (Box::new(MultiGzDecoder::new(whole)), "gzip"),
+    let mut magic = Vec::new();
+    packed.by_ref().take(4).read_to_end(&mut magic)?;
+    let whole = BufReader::new(io::Cursor::new(magic.clone()).chain(packed));
+    Ok(match magic.as_slice() {
+        [0x1f, 0x8b, ..] => (Box::new(MultiGzDecoder::new(whole)), Some("gzip")),
         // A zstd data frame or skippable frame.
-        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
-            (Box::new(Frames { packed: whole, decoder: FrameDecoder::new(), is_in_frame: false }), "zstd")
-        }
-        _ => return Ok((Box::new(whole), None)),
-    };
-    Ok((Box::new(check_magic(unpacked)?.1), Some(format)))
-}
-
-/// Refuses unsupported formats. Returns the first bytes, and a reader of the whole input.
-fn check_magic<R: Read>(mut input: R) -> io::Result<(Vec<u8>, impl BufRead + use<R>)> {
-    let mut start = Vec::new();
-    input.by_ref().take(7).read_to_end(&mut start)?;
-    match UNSUPPORTED.iter().find(|(magic, _)| start.starts_with(magic)) {
-        Some((_, advice)) => Err(io::Error::new(io::ErrorKind::InvalidData, *advice)),
-        None => Ok((start.clone(), BufReader::new(io::Cursor::new(start).chain(input)))),
-    }
+        [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => (
+            Box::new(Frames { packed: whole, decoder: FrameDecoder::new(), is_in_frame: false }),
+            Some("zstd"),
+        ),
+        _ => (Box::new(whole), None),
+    })
 }
 
 /// Decodes concatenated zstd frames, as parallel compressors and `cat` produce them.
@@ -157,10 +128,9 @@ mod tests {
     }
 
     #[test]
-    fn truncated_and_unsupported_archives_fail() {
+    fn truncated_archives_fail() {
         for packed in [gzip("something"), compress_to_vec(&b"something"[..], CompressionLevel::Fastest)] {
             assert!(unpacked(packed[..packed.len() - 3].to_vec()).is_err());
         }
-        assert!(unpacked(b"PK\x03\x04xl/".to_vec()).unwrap_err().to_string().contains("save it as CSV"));
     }
 }
