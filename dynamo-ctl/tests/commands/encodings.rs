@@ -78,5 +78,5 @@ fn cert_inspect_accepts_the_same_files_as_a_node() {
     }
     fs::write(&file, [0x30, 0x82, 1, 0, 0x30, 0x82, 0xff]).unwrap();
     let refused = expect(&lab, 2, &["cert", "inspect", "file"]);
-    assert!(refused.stderr.contains("openssl x509 -inform der"), "{refused:?}");
+    assert!(refused.stderr.contains("not PEM"), "{refused:?}");
 }

@@ -119,15 +119,19 @@ fn errors_never_contain_key_material() {
     assert!(error_for(&whole.replace(secret, &format!("{secret}*"))).contains("copy the file again"));
     assert!(error_for(&whole.replace("-----END", "")).contains("copy the file again"));
     assert!(error_for(&whole.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY")).contains("decrypt it"));
+    for line_break in ["", " ", "\\n"] {
+        assert!(error_for(&whole.replace('\n', line_break)).contains("with its line breaks"));
+    }
+    assert!(error_for(&whole.replace("-----BEGIN", "  -----BEGIN")).contains("indented"));
+    assert!(error_for(&format!("0.\0{secret}")).contains("not PEM"));
     assert!(error_for(secret).contains("no matching section found"));
 }
 
 /// Encodes text as file contents.
 type Save<'a> = &'a dyn Fn(&str) -> Vec<u8>;
 
-/// Covers the changes made by Windows editors, form fields, environment variables and secret stores.
 #[test]
-fn accepts_reencoded_and_reflowed_pem() {
+fn accepts_pem_as_windows_saves_it() {
     let files = Files::new(&authority(7), long());
     let all = [&files.authority, &files.certificate, &files.key];
     let whole = all.map(|path| fs::read_to_string(path).unwrap());
@@ -135,13 +139,7 @@ fn accepts_reencoded_and_reflowed_pem() {
     let utf16 = |text: &str| -> Vec<u8> {
         ["\u{feff}", text].concat().encode_utf16().flat_map(u16::to_le_bytes).collect()
     };
-    let saved: [(&str, Save<'_>); 5] = [
-        ("with a mark and CRLF", &marked),
-        ("as UTF-16", &utf16),
-        ("on one line", &|text| text.replace('\n', "").into_bytes()),
-        ("with blanks for line breaks", &|text| text.replace('\n', " ").into_bytes()),
-        ("out of a string of JSON", &|text| text.replace('\n', "\\n").into_bytes()),
-    ];
+    let saved: [(&str, Save<'_>); 2] = [("with a mark and CRLF", &marked), ("as UTF-16", &utf16)];
     for (how, save) in saved {
         for (path, text) in all.iter().zip(&whole) {
             fs::write(path, save(text)).unwrap();
@@ -157,7 +155,8 @@ fn trusts_every_ca_in_a_bundle() {
     let new = authority(7);
     let files = Files::new(&old, long());
     let concatenated = |first: &Authority, second: &Authority| {
-        let both = ["\u{feff}", first.certificate_pem().trim_end(), second.certificate_pem()].concat();
+        let both =
+            ["\u{feff}", first.certificate_pem().trim_end(), "\u{feff}", second.certificate_pem()].concat();
         fs::write(&files.authority, both).unwrap();
         files.read().unwrap().authorities().len()
     };
