@@ -237,7 +237,8 @@ impl From<io::Error> for Stop {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::{Attempt, AttemptError, Attempts};
+    use dynamo_client::Attempts;
+    use dynamo_client::internal::{Attempt, AttemptError};
     use dynamo_types::error::Failure;
 
     use super::*;
@@ -248,13 +249,13 @@ mod tests {
         let attempt =
             |node: &str| Attempt { node: node.into(), cause: AttemptError::Failure(failure.clone()) };
         let render = |attempts| {
-            let error = ClientError::Failed { failure: failure.clone(), attempts: Attempts(attempts) };
+            let error = ClientError::Failed { failure: failure.clone(), attempts: Attempts::new(attempts) };
             Problem::from(error).to_string()
         };
         for attempts in [vec![attempt("n1")], vec![attempt("n1"), attempt("n1")]] {
             assert_eq!(render(attempts), "error: no such zone\ncause: reported by n1\n");
         }
-        let attempts = Attempts(vec![attempt("n1")]);
+        let attempts = Attempts::new(vec![attempt("n1")]);
         let alone = Problem::from(ClientError::Failed { failure: failure.clone(), attempts });
         assert_eq!(alone.why(), "no such zone", "who said it is no reason");
         let several = "error: no such zone\ncause: n1: no such zone; n2: no such zone\n";

@@ -5,9 +5,8 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use dynamo_cli::{Candidate, CompletionContext, environment, script};
-use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
-use dynamo_ops::findings::{Criteria, Viewpoint};
+use dynamo_ops::findings::{Adjustments, Criteria, Viewpoint};
 use dynamo_ops::peer_cache::PeerCache;
 use dynamo_top::app::{App, Settings};
 use dynamo_top::batch::{Batch, Options};
@@ -24,6 +23,7 @@ use dynamo_top::tui::keymap::{Keymap, KeymapLoadError};
 use dynamo_top::tui::terminal::is_drawable;
 use dynamo_top::tui::theme::{Depth, Theme};
 use dynamo_top::tui::widget::Skin;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::Plane;
 use jiff::tz::TimeZone;
 
@@ -176,6 +176,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     }
     let profiles = Profiles::load(cli.config.as_deref()).map_err(ClientError::from)?;
     let (name, profile) = profiles.choose(cli.profile.as_ref()).map_err(ClientError::from)?;
+    let overrides = Adjustments::of(&profiles).map_err(ClientError::from)?;
     let poller = Poller::open(&profile).await?;
     let last_seen =
         PeerCache::of(profile.credentials(Plane::Status).map_err(ClientError::from)?.identity().cluster)
@@ -187,7 +188,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     Ok(Origin {
         input: Input::Live(Box::new(poller)),
         ctl: format!("dynamo-ctl{file}{chosen}"),
-        thresholds: Criteria::default().with(profiles.thresholds()),
+        thresholds: Criteria::default().with(&overrides),
         viewpoint: Viewpoint { last_seen, ..Viewpoint::read(&name, &profile, 0) },
         name: name.to_string(),
         addresses: profile.addresses.clone(),

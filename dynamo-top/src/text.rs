@@ -1,6 +1,6 @@
 //! Formats numbers, durations and times to fit narrow columns. Unknown values appear as `...`.
 
-use dynamo_client::shell::is_plain;
+use dynamo_types::shell::is_plain;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;

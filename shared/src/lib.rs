@@ -11,6 +11,7 @@
 //! | [`sent_once`] | Puts that a client never retried |
 //! | [`error`] | Errors returned by nodes |
 //! | [`quantity`] | Parsers for durations and sizes |
+//! | [`shell`], [`suggest`] | Quoting and "did you mean", for messages |
 //! | [`map`] | The client's view of members, preference lists and buckets |
 //! | [`wire`] | Framing and the client, admin and status protocols |
 //!
@@ -31,5 +32,7 @@ pub mod quorum;
 pub mod redis;
 pub mod risk;
 pub mod sent_once;
+pub mod shell;
+pub mod suggest;
 pub mod token;
 pub mod wire;

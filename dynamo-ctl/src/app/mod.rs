@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 use dynamo_client::{Client, Profile, Profiles, Settings};
+use dynamo_ops::findings::Adjustments;
 use dynamo_ops::peer_cache::PeerCache;
 use dynamo_ops::{Administrator, Observer};
 use dynamo_transport::Role;
@@ -125,7 +126,7 @@ impl App {
         let profile =
             if self.origin("profile") == Origin::Environment { None } else { self.global.profile.as_ref() };
         let config =
-            config.map(|file| format!(" --config {}", dynamo_client::shell::quoted(&file.to_string_lossy())));
+            config.map(|file| format!(" --config {}", dynamo_types::shell::quoted(&file.to_string_lossy())));
         config.into_iter().chain(profile.map(|name| format!(" --profile {name}"))).collect()
     }
 
@@ -145,6 +146,11 @@ impl App {
     /// Loads the configuration file.
     pub fn profiles(&self) -> Result<Profiles, Problem> {
         Ok(Profiles::load(self.global.config.as_deref())?)
+    }
+
+    /// The configuration file's overrides of thresholds.
+    pub fn thresholds(&self) -> Result<Adjustments, Problem> {
+        Ok(Adjustments::of(&self.profiles()?)?)
     }
 
     /// The profile to use, and its name.

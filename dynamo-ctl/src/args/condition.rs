@@ -1,10 +1,11 @@
 //! `--if-absent` and `--if-match`, shared by `put`, `delete` and `trace`.
 
-use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Precondition, Updated, Version};
+use dynamo_client::{ConditionalOptions, Precondition, Version};
 use dynamo_types::key::Value;
 use dynamo_types::level::Durability;
 use dynamo_types::token::Token;
 use dynamo_types::wire::client::Written;
+use dynamo_types::wire::update::{Expiry, Operation, Updated};
 
 use crate::prelude::*;
 

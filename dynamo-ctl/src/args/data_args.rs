@@ -1,8 +1,8 @@
 //! Options shared by the data commands: bucket, key encoding and quorum.
 
-use dynamo_client::shell::quoted;
 use dynamo_client::{Client, GetOptions};
 use dynamo_types::level::Durability;
+use dynamo_types::shell::quoted;
 use dynamo_types::token::Token;
 
 use crate::cluster::buckets::known;

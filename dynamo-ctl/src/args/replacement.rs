@@ -5,8 +5,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileTypeExt;
 
-use dynamo_client::conditional::Precondition;
-use dynamo_client::{Client, ConflictPolicy, GetOptions};
+use dynamo_client::{Client, ConflictPolicy, GetOptions, Precondition};
 use dynamo_types::context::Context;
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::Got;

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_client::conditional::Version;
-use dynamo_client::types::{DataType, OperationError};
-use dynamo_client::{BatchWrite, Client, ClientError, GetOptions, Origin, PutOptions};
+use dynamo_client::{
+    BatchWrite, Client, ClientError, DataType, GetOptions, OperationError, PutOptions, Version,
+};
 use dynamo_types::error::Failure;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::Got;
+use dynamo_types::wire::rpc::Origin;
 use futures_util::future::{join, join_all};
 
 use crate::bulk::policy::{Absent, Decision, LineOutcome, Policy};
@@ -407,16 +408,14 @@ fn request(line: &Planned<'_>, write: &Write<'_>, options: &ImportOptions) -> Ba
         time_to_live: value.is_some().then(|| time_to_live(write.version.expires_ms, now_ms())),
         ..options.put.clone()
     };
-    let mut request = BatchWrite::new(line.work.bucket.clone(), line.work.key.clone(), value, put);
+    let request = BatchWrite::new(line.work.bucket.clone(), line.work.key.clone(), value, put);
     // A value written by consensus may be in a linearizable bucket. A blind put would replace it there, whereas
     // a backdated one fails.
     let could_replace =
         !write.replaces && line.got.siblings.iter().any(|found| found.dot.actor == CONSENSUS_ACTOR);
-    request.origin =
-        write.origin.or_else(|| could_replace.then(|| Origin::new(now_ms(), line.target.policy)));
+    let origin = write.origin.or_else(|| could_replace.then(|| Origin::new(now_ms(), line.target.policy)));
     // One coordinator sees all siblings of a key, and so enforces their limit.
-    request.needs_first_owner = line.work.siblings.len() > 1;
-    request
+    request.with_origin(origin).with_first_owner(line.work.siblings.len() > 1)
 }
 
 /// Fails if one of the siblings was already there as a last-writer-wins value, and has displaced others.

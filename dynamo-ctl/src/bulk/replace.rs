@@ -1,8 +1,8 @@
 //! Writes an imported set or map: whole, by consensus, and only if the key is still as it was read.
 
-use dynamo_client::Client;
-use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Version};
-use dynamo_client::types::Collection;
+use dynamo_client::{Client, ConditionalOptions, Version};
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::{Expiry, Operation};
 
 use crate::bulk::apply::{ImportLine, ImportOptions};
 use crate::bulk::policy::{LineOutcome, Policy};

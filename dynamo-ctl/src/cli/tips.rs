@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use clap::builder::Styles;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
-use dynamo_client::suggest::near_text;
+use dynamo_types::suggest::near_text;
 
 use super::search::{self, Term, flags, long};
 use super::{aliases, command, top_level};

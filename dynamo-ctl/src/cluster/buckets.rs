@@ -14,7 +14,7 @@ use crate::prelude::*;
 
 /// The error for an unknown bucket, with similar names as suggestions.
 pub(crate) fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
-    let near = dynamo_client::suggest::near(bucket.as_str(), map.buckets.values().map(|bucket| &bucket.name));
+    let near = dynamo_types::suggest::near(bucket.as_str(), map.buckets.values().map(|bucket| &bucket.name));
     let known = map.buckets.values().map(|bucket| bucket.name.clone()).collect();
     ClientError::UnknownBucket { name: bucket.clone(), near, known }.into()
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dynamo_client::shell::quoted;
 use dynamo_ops::Answers;
 use dynamo_ops::findings::deployment::Deployment;
 use dynamo_ops::findings::{
@@ -13,6 +12,7 @@ use dynamo_ops::observe::Collector;
 use dynamo_ops::zones::Topology;
 use dynamo_types::id::NodeId;
 use dynamo_types::map::ClusterMap;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::cluster::NodeView;
 use dynamo_types::wire::node::NodeReport;
@@ -43,7 +43,7 @@ pub(crate) struct Survey {
 impl Survey {
     /// Collects the state, using the thresholds from the configuration file.
     pub(crate) async fn take(app: &App, members: &Members) -> Result<Self, Stop> {
-        Self::with(app, members, &Criteria::default().with(app.profiles()?.thresholds())).await
+        Self::with(app, members, &Criteria::default().with(&app.thresholds()?)).await
     }
 
     pub(crate) async fn with(app: &App, members: &Members, thresholds: &Criteria) -> Result<Self, Stop> {

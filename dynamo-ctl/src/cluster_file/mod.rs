@@ -8,7 +8,7 @@ pub(crate) mod listeners;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use dynamo_client::address::is_written_well;
+use dynamo_client::internal::is_written_well;
 use dynamo_types::level::Durability;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::Partitions;

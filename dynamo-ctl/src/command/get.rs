@@ -1,9 +1,9 @@
 //! `get`: the bytes of a key, or its siblings.
 
-use dynamo_client::Client;
-use dynamo_client::types::{Collection, DataType, OperationError};
+use dynamo_client::{Client, DataType, OperationError};
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::{ClockEntry, Got, Sibling};
+use dynamo_types::wire::types::Collection;
 use dynamo_types::wire::update::Version;
 
 use crate::args::data_args::{Place, ReadArgs};

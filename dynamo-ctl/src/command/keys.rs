@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use dynamo_client::KeyStream;
-use dynamo_client::keys::ScanOptions;
+use dynamo_client::{KeyStream, ScanOptions};
 use dynamo_types::error::Failure;
 use serde::ser::{SerializeStruct, Serializer};
 

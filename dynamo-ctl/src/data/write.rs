@@ -1,10 +1,10 @@
 //! Performs a conditional write, and reports a write or its dry run.
 
-use dynamo_client::Client;
-use dynamo_client::conditional::{Operation, Precondition};
+use dynamo_client::{Client, Precondition};
 use dynamo_types::context::Context;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::client::Written;
+use dynamo_types::wire::update::Operation;
 
 use crate::args::condition;
 use crate::args::data_args::KeyLocation;

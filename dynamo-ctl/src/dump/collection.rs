@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use dynamo_client::types::Collection;
-use dynamo_client::types::DataType;
+use dynamo_client::DataType;
 use dynamo_types::key::Value;
+use dynamo_types::wire::types::Collection;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 

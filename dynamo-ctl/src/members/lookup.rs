@@ -8,8 +8,8 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
-use dynamo_client::suggest::near;
 use dynamo_types::id::Name;
+use dynamo_types::suggest::near;
 use dynamo_types::wire::cluster::{NodeView, Status};
 use dynamo_types::wire::plan::Change;
 

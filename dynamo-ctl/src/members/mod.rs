@@ -241,7 +241,8 @@ fn order(answered: Vec<SocketAddr>, queried: &[SocketAddr], view: &ClusterView) 
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::{Attempt, AttemptError, Attempts};
+    use dynamo_client::Attempts;
+    use dynamo_client::internal::{Attempt, AttemptError};
     use dynamo_types::error::Failure;
 
     use super::*;
@@ -267,7 +268,7 @@ mod tests {
     fn unreachable_node_is_not_reported_as_a_cluster_outage() {
         let refused =
             Attempt { node: "127.0.0.1:7403".into(), cause: AttemptError::Failure(Failure::UnknownBucket) };
-        let gone = ClientError::NoNodeReachable { attempts: Attempts(vec![refused]) };
+        let gone = ClientError::NoNodeReachable { attempts: Attempts::new(vec![refused]) };
         let problem = node_error("node-3", gone);
         assert_eq!((problem.exit.code(), problem.error.as_str()), (11, "node-3 is unreachable"));
         assert!(problem.cause.unwrap().starts_with("127.0.0.1:7403: "));

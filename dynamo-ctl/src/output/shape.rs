@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::io;
 
 use clap::Args;
-use dynamo_client::suggest::near_text;
 use dynamo_types::quantity;
+use dynamo_types::suggest::near_text;
 use serde_json::{Map, Value};
 
 use super::document::Rows;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use dynamo_client::{Pair, Profile, Profiles};
+use dynamo_setup::ProfileEditor;
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Settings, Subject, Window,
 };
@@ -146,9 +147,10 @@ impl FakeCluster {
             operator: None,
             client: None,
         };
-        let mut profiles = Profiles::load(Some(&self.path("config.toml"))).unwrap();
-        profiles.set("fixture".parse().unwrap(), profile);
-        profiles.save().unwrap();
+        let profiles = Profiles::load(Some(&self.path("config.toml"))).unwrap();
+        let mut editor = ProfileEditor::new(&profiles).unwrap();
+        editor.set(&"fixture".parse().unwrap(), &profile);
+        editor.save().unwrap();
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {

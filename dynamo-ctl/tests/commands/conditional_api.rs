@@ -3,12 +3,12 @@
 use std::fs;
 use std::time::Duration;
 
-use dynamo_client::conditional::{Operation, Output, Version};
 use dynamo_client::{
     Client, Conditional, ConditionalOptions, GetOptions, Key, Name, Outcome, Profiles, Sibling,
-    UpdateOptions, Value,
+    UpdateOptions, Value, Version,
 };
 use dynamo_testkit::{Cluster, Lab};
+use dynamo_types::wire::update::{Operation, Output};
 use futures_util::future::join_all;
 
 /// Three nodes, with the linearizable bucket `exact`.

@@ -32,7 +32,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use dynamo_client::findings::viewpoint::summary;
 use dynamo_core::durable::NodeIdentity;
 use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::ShardCount;
@@ -235,7 +234,7 @@ impl Daemon {
         self.endpoint.reload(&credentials)?;
         self.server.tls.set(&credentials, gateway_tls.certificate.as_ref());
         self.gateway.reload(gateway_tls);
-        let renewed = NodeEvent::CertificateRenewed(summary(credentials.identity()));
+        let renewed = NodeEvent::CertificateRenewed(credentials.identity().summary());
         // Fails only if the runtime has exited.
         _ = self.server.dispatcher.control.send(renewed);
         self.certificate_updates.send_replace(credentials.identity().clone());

@@ -1,10 +1,10 @@
 //! A cluster of real processes, with client, admin and observer connections.
 
-use std::fs;
 use std::path::Path;
-use std::thread;
+use std::{fs, thread};
 
-use dynamo_client::{Administrator, Client, Observer, Profile, Profiles};
+use dynamo_client::{Client, Profile, Profiles};
+use dynamo_ops::{Administrator, Observer};
 use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, is_alive};
 use dynamo_transport::{Credentials, Endpoint, Settings};

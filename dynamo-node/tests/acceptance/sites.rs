@@ -3,7 +3,6 @@
 use dynamo_client::{Client, Settings};
 use dynamo_testkit::await_until;
 use dynamo_testkit::wait::TIMEOUT;
-use dynamo_types::wire::Protocol;
 use dynamo_types::wire::conditional::ConditionalReport;
 use dynamo_types::wire::control::Query;
 use dynamo_types::wire::node::NodeReport;
@@ -28,7 +27,6 @@ fn both_sites_serve_during_a_cut_and_converge_after_it() {
         connect(&fixture, n, Settings::default())
     });
     fixture.await_healthy();
-    assert_old_clients_are_refused(&fixture);
 
     fixture.cluster.cut("b");
     fixture.cluster.terminate(5);
@@ -74,18 +72,6 @@ fn assert_locks_are_reported(fixture: &Fixture) {
         let reports = fixture.runtime.block_on(reports);
         reports.into_iter().any(|(_, report)| report.is_ok_and(|report| report.buckets == [bucket].into()))
     }));
-}
-
-fn assert_old_clients_are_refused(fixture: &Fixture) {
-    let mut settings = Settings::default();
-    settings.link.protocol_max = Protocol::numbered(4);
-    let client = connect(fixture, 1, settings);
-    let error = fixture.runtime.block_on(dataset::get(&client, &fixture.bucket, "cart")).unwrap_err();
-    assert!(error.to_string().contains("upgrade the client"), "{error}");
-    let is_reported =
-        |status: NodeReport| status.failing.iter().any(|failing| failing.operation.contains("older than"));
-    let reports = fixture.observer.fetch_all::<NodeReport>(fixture.cluster.addresses(), &Query::Node);
-    assert!(fixture.runtime.block_on(reports).into_iter().any(|(_, report)| report.is_ok_and(is_reported)));
 }
 
 fn assert_conditions_are_refused(gateway: Gateway, zone: &str) {

@@ -7,7 +7,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Stdio};
 
-use dynamo_client::{Client, GetOptions, Observer, Profile, Profiles, PutOptions};
+use dynamo_client::{Client, GetOptions, Profile, Profiles, PutOptions};
+use dynamo_ops::Observer;
 use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, await_until, is_alive};
 use dynamo_types::id::{Name, NodeId};

@@ -6,8 +6,8 @@ pub mod sheet;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use dynamo_client::shell::printable;
 use dynamo_ops::verdict::Standing;
+use dynamo_types::shell::printable;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::Value;

@@ -1,8 +1,8 @@
 //! Findings at the displayed time, including dynamo-top's own errors.
 
-use dynamo_client::shell::quoted;
 pub use dynamo_ops::findings::Severity;
 use dynamo_ops::findings::{Check, Diagnosis, Step};
+use dynamo_types::shell::quoted;
 use serde::Serialize;
 
 use crate::model::scene::Scene;

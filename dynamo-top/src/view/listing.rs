@@ -1,6 +1,6 @@
 //! A pane that is one table. It is defined once, for the screen and for batch mode.
 
-use dynamo_client::shell::printable;
+use dynamo_types::shell::printable;
 use jiff::tz::TimeZone;
 use ratatui::layout::Rect;
 

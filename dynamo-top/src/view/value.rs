@@ -1,6 +1,6 @@
 //! A typed table cell, formatted for display or for CSV.
 
-use dynamo_client::shell::printable;
+use dynamo_types::shell::printable;
 
 use crate::text;
 use crate::tui::widget::paint::number;

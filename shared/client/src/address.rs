@@ -8,7 +8,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use crate::error::ClientError;
-pub use crate::host_port::is_written_well;
 
 /// How long to wait for the remaining lookups after the first one succeeds.
 const LOOKUP_GRACE: Duration = Duration::from_millis(300);

@@ -23,14 +23,12 @@ use crate::clock::now_ms;
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
 use crate::request::call::{Call, Completed};
-use crate::types::any_type;
 
 /// A batch request is full once its values reach this size.
 const VALUE_BYTES_MAX: usize = 1 << 20;
 
 /// One write of [`Client::write_batch`].
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct BatchWrite {
     /// The bucket.
     pub bucket: Name,
@@ -40,11 +38,8 @@ pub struct BatchWrite {
     pub value: Option<Value>,
     /// As for [`Client::put`]. The shortest timeout applies to the whole batch.
     pub options: PutOptions,
-    /// Set it to write an existing version again, as [`Client::put_backdated`] does.
-    pub origin: Option<Origin>,
-    /// Prefer the same coordinator as a single put: the first of the key's nearest owners. Otherwise a write with a context may
-    /// go to any of them.
-    pub needs_first_owner: bool,
+    pub(crate) origin: Option<Origin>,
+    pub(crate) needs_first_owner: bool,
 }
 
 impl BatchWrite {
@@ -97,16 +92,7 @@ impl Client {
         self.read_batch(keys, options, Options::default()).await
     }
 
-    /// Like [`Client::get_batch`], but also reads sets and maps, as [`Client::get_any`] does.
-    pub async fn get_any_batch(
-        &self,
-        keys: &[(Name, Key)],
-        options: &GetOptions,
-    ) -> Vec<Result<Got, ClientError>> {
-        self.read_batch(keys, options, any_type()).await
-    }
-
-    async fn read_batch(
+    pub(crate) async fn read_batch(
         &self,
         keys: &[(Name, Key)],
         options: &GetOptions,

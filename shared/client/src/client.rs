@@ -2,18 +2,20 @@
 //! current.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use dynamo_transport::{Credentials, Endpoint, Pool};
+use dynamo_transport::Credentials;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::{BucketId, Name, RequestId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ClusterMap;
+use dynamo_types::suggest::near;
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::Plane;
-use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::client::{Get, Got, Written};
 use dynamo_types::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
@@ -28,7 +30,6 @@ use crate::request::site::{self, Routing};
 use crate::request::throttle::Slot;
 use crate::seeds::Seeds;
 use crate::settings::Settings;
-use crate::suggest::near;
 
 /// The delay before also dialling the next seed, while fetching the first cluster map.
 const SEED_DIAL_DELAY: Duration = Duration::from_millis(40);
@@ -61,7 +62,7 @@ struct Inner {
 impl Client {
     /// Connects using a profile and the default [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
-        let credentials = profile.credentials(Plane::Client)?;
+        let credentials = profile.client_credentials()?;
         Self::connect_with(&profile.addresses, &credentials, Settings::default()).await
     }
 
@@ -74,10 +75,10 @@ impl Client {
         settings: Settings,
     ) -> Result<Self, ClientError> {
         let seeds = Seeds::resolve(addresses, settings.timeout).await?;
-        let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
+        let pool = settings.link.open_pool(credentials)?;
         // Any seed may be down, so fail over quickly.
         let fast_failover = Settings { dial_max: SEED_DIAL_DELAY.min(settings.dial_max), ..settings.clone() };
-        let mut dispatcher = Dispatcher::new(Pool::new(endpoint), fast_failover);
+        let mut dispatcher = Dispatcher::new(pool, fast_failover);
         let deadline = deadline_after(settings.timeout);
         let candidates = seeds.initial.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
@@ -150,14 +151,12 @@ impl Client {
         self.inner.routing().site.clone()
     }
 
-    /// The longest round-trip time between nodes, as they last reported it. It is zero on a LAN.
-    pub fn farthest_rtt(&self) -> Duration {
-        self.dispatcher().distances.farthest()
+    pub(crate) fn whole_map(&self) -> Arc<ClusterMap> {
+        Arc::clone(&self.inner.routing().map)
     }
 
-    /// The cached cluster map.
-    pub fn map(&self) -> Arc<ClusterMap> {
-        Arc::clone(&self.inner.routing().map)
+    pub(crate) async fn refresh_map(&self, options: Options) -> Result<(), ClientError> {
+        self.inner.refresh(None, options).await
     }
 
     /// The map for routing requests, which has only the nodes of this client's site.
@@ -170,24 +169,9 @@ impl Client {
         self.inner.dispatcher.pool.endpoint().shutdown("done", limit).await;
     }
 
-    /// Refreshes and returns the cluster map.
-    pub async fn refresh(&self) -> Result<Arc<ClusterMap>, ClientError> {
-        self.inner.refresh(None, Options::default()).await?;
-        Ok(self.map())
-    }
-
-    /// A map that has every change made before this call. It fails unless a node can reach half of the members.
-    #[doc(hidden)]
-    pub async fn confirmed_map(&self) -> Result<Arc<ClusterMap>, ClientError> {
-        let mut confirmed = Options::default();
-        confirmed.confirms_metadata = true;
-        self.inner.refresh(None, confirmed).await?;
-        Ok(self.map())
-    }
-
     /// Reads all siblings of a key. A missing key has no siblings, but still has a context.
     ///
-    /// A counter is one sibling with its decimal value. A set or a map is an error: see [`types`](crate::types).
+    /// A counter is one sibling with its decimal value. A set or a map is an error: use [`Self::set_at`] or [`Self::map_at`].
     pub async fn get(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, get) = self.build_get(bucket, key, options).await?;
@@ -208,18 +192,6 @@ impl Client {
         }
     }
 
-    /// Validates and builds a get request, and returns it with the map for routing it.
-    pub(crate) async fn build_get(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        options: &GetOptions,
-    ) -> Result<(Arc<ClusterMap>, Get), ClientError> {
-        let (bucket, map) = self.bucket(bucket).await?;
-        map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
-        Ok((map, Get { bucket, key: key.clone(), r: options.r, strict: options.strict }))
-    }
-
     /// Writes a value, replacing the versions that [`PutOptions::context`] covers.
     ///
     /// A linearizable bucket keeps no siblings. There, a put without a context replaces the value, and one with a
@@ -236,21 +208,6 @@ impl Client {
         self.write(bucket, key, Some(value), None, options).await
     }
 
-    /// Rewrites an existing version, as a restore does. A `value` of `None` writes a tombstone.
-    ///
-    /// It replaces only the versions that the context covers. Under last-writer-wins it keeps its original
-    /// timestamp, so it loses to newer writes.
-    pub async fn put_backdated(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        value: Option<Value>,
-        origin: Origin,
-        options: &PutOptions,
-    ) -> Result<Written, ClientError> {
-        self.write(bucket, key, value, Some(origin), options).await
-    }
-
     /// Writes a tombstone that replaces the versions that [`DeleteOptions::context`] covers.
     pub async fn delete(
         &self,
@@ -263,7 +220,7 @@ impl Client {
         self.write(bucket, key, None, None, &options).await
     }
 
-    async fn write(
+    pub(crate) async fn write(
         &self,
         bucket: &Name,
         key: &Key,
@@ -277,19 +234,6 @@ impl Client {
         let mut call = call(Verb::Put(put))?;
         call.options.stamping = self.stamping(origin);
         self.send_put(&map, token, Call { writes_at: Some(token), ..call }, deadline).await
-    }
-
-    /// Makes the text of a `busy` error name its cause. The error types cannot gain a field, so the cause then follows
-    /// the node's name in the error's attempts. This is only for programs that do not compare that name.
-    #[doc(hidden)]
-    pub fn keep_overload_causes(&self) {
-        self.dispatcher().keeps_overload_causes.store(true, Relaxed);
-    }
-
-    /// The local time in Unix milliseconds, corrected if it is far from the cluster's.
-    #[doc(hidden)]
-    pub fn cluster_time_ms(&self) -> u64 {
-        self.inner.dispatcher.clock.correct(now_us()) / 1_000
     }
 
     pub(crate) fn stamping(&self, origin: Option<Origin>) -> Stamping {
@@ -315,34 +259,6 @@ impl Client {
             Completed { answer: Answer::Written(written), .. } => Ok(written),
             other => Err(unexpected_response(&other)),
         }
-    }
-
-    /// Validates and builds a put request, and returns it with the map for routing it.
-    pub(crate) async fn build_put(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        value: Option<Value>,
-        options: &PutOptions,
-    ) -> Result<(Arc<ClusterMap>, Put), ClientError> {
-        let (bucket, map) = self.bucket(bucket).await?;
-        map.quorum.with(None, options.w).map_err(|error| failed(error.into()))?;
-        let bytes = value.as_ref().map_or(0, Value::len) as u64;
-        let max = map.value_bytes_max;
-        if bytes > max {
-            return Err(failed(Failure::ValueTooLong { bytes, max }));
-        }
-        let put = Put {
-            bucket,
-            key: key.clone(),
-            value,
-            context: options.context.clone(),
-            w: options.w,
-            strict: options.strict,
-            durability: options.durability,
-            time_to_live_ms: options.time_to_live.map(in_ms),
-        };
-        Ok((map, put))
     }
 
     /// Resolves a bucket name. Refreshes the map on a miss, because the bucket may be new.
@@ -425,10 +341,6 @@ impl Client {
 
     pub(crate) fn dispatcher(&self) -> &Dispatcher {
         &self.inner.dispatcher
-    }
-
-    pub(crate) fn deadline(&self, timeout: Option<Duration>) -> Instant {
-        deadline_after(timeout.unwrap_or(self.inner.dispatcher.settings.timeout))
     }
 
     pub(crate) async fn run(

@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const SKEW_MAX_MS: u64 = 5_000;
 
 /// The local time, in Unix milliseconds.
-pub(crate) fn now_ms() -> u64 {
+pub fn now_ms() -> u64 {
     now_us() / 1_000
 }
 

@@ -1,58 +1,30 @@
 //! Conditional writes: an atomic read-modify-write of one key, decided by a majority of its owners.
-//!
-//! | Outcome | Result | Safe to repeat |
-//! |---|---|---|
-//! | Applied | [`Conditional::Applied`] | |
-//! | Condition false | [`Conditional::NotMet`] | yes |
-//! | Failed, nothing written | an error whose [`ClientError::outcome`] is `Unchanged` | yes |
-//! | Unknown: applied once or never, possibly later | [`ClientError::OutcomeUnknown`] | no |
-//!
-//! The client tries another node only while it is certain that nothing was written. A concurrent plain write can
-//! become a sibling of the result. In a last-writer-wins bucket the two take turns, unless a node fails or the
-//! owners are in several sites. In a linearizable bucket they always do.
-//!
-//! ```no_run
-//! use dynamo_client::conditional::{Conditional, ConditionalOptions, Operation, Version};
-//! use dynamo_client::{Client, GetOptions, Key, Value};
-//!
-//! # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
-//! let (bucket, key) = ("default".parse()?, Key::new("leader")?);
-//! let options = ConditionalOptions::default();
-//!
-//! // Compare and swap.
-//! let seen = Version::of(&client.get(&bucket, &key, &GetOptions::default()).await?);
-//! match client.put_if(&bucket, &key, Value::from("alice"), seen.into(), &options).await? {
-//!     Conditional::Applied(version) => println!("wrote version {version}"),
-//!     Conditional::NotMet(version) => println!("another client wrote version {version} first"),
-//! }
-//!
-//! // An exact counter.
-//! let increment = vec![Operation::Increment(1)];
-//! let updated = client.apply(&bucket, &Key::new("visits")?, vec![], increment, &options).await?;
-//! println!("{:?}", updated.results); // [Ok(Integer(1))]
-//! # Ok(())
-//! # }
-//! ```
 
 use std::time::Duration;
 
-use dynamo_types::error::Failure;
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};
 use dynamo_types::token::Token;
-pub use dynamo_types::wire::conditional::UpdateTrace;
 use dynamo_types::wire::rpc::{Answer, Verb};
-use dynamo_types::wire::update::Update;
-pub use dynamo_types::wire::update::{
-    Expiry, Operation, OperationError, Output, Precondition, SetCondition, TtlCondition, Updated, Version,
-};
+use dynamo_types::wire::update::{Expiry, Operation, Precondition, Update, Updated, Version};
 use tokio::time::Instant;
 
 use crate::client::{Client, in_ms, outcome_unknown, unexpected_response};
 use crate::error::ClientError;
-use crate::request::call::{Completed, failed};
+use crate::request::call::Completed;
 
-/// The result of a conditional write that was decided.
+/// The result of a conditional write: an atomic read-modify-write of one key, decided by a majority of its owners.
+///
+/// | Outcome | Result | Safe to repeat |
+/// |---|---|---|
+/// | Applied | [`Conditional::Applied`] | |
+/// | Condition false | [`Conditional::NotMet`] | yes |
+/// | Failed, nothing written | an error whose [`ClientError::outcome`] is `Unchanged` | yes |
+/// | Unknown: applied once or never, possibly later | [`ClientError::OutcomeUnknown`] | no |
+///
+/// The client tries another node only while it is certain that nothing was written. A concurrent plain write can
+/// become a sibling of the result. In a last-writer-wins bucket the two take turns, unless a node fails or the
+/// owners are in several sites. In a linearizable bucket they always do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use = "the condition may have been false"]
 pub enum Conditional {
@@ -67,10 +39,8 @@ impl Conditional {
     pub fn is_applied(self) -> bool {
         matches!(self, Self::Applied(_))
     }
-}
 
-impl From<Updated> for Conditional {
-    fn from(updated: Updated) -> Self {
+    fn of(updated: &Updated) -> Self {
         if updated.is_applied { Self::Applied(updated.version) } else { Self::NotMet(updated.version) }
     }
 }
@@ -100,7 +70,7 @@ impl ConditionalOptions {
 }
 
 impl Client {
-    /// Writes a value if the key is missing, deleted or expired. See the [outcomes](crate::conditional).
+    /// Writes a value if the key is missing, deleted or expired. See the [outcomes](Conditional).
     pub async fn put_if_absent(
         &self,
         bucket: &Name,
@@ -112,7 +82,7 @@ impl Client {
     }
 
     /// Replaces all siblings if a condition holds; `version.into()` requires that [`Version`]. See the
-    /// [outcomes](crate::conditional).
+    /// [outcomes](Conditional).
     pub async fn put_if(
         &self,
         bucket: &Name,
@@ -122,10 +92,10 @@ impl Client {
         options: &ConditionalOptions,
     ) -> Result<Conditional, ClientError> {
         let put = Operation::Put(value, expiry(options.time_to_live));
-        Ok(self.apply(bucket, key, vec![condition], vec![put], options).await?.into())
+        Ok(Conditional::of(&self.apply(bucket, key, vec![condition], vec![put], options).await?))
     }
 
-    /// Deletes all siblings if a condition holds. See the [outcomes](crate::conditional).
+    /// Deletes all siblings if a condition holds. See the [outcomes](Conditional).
     pub async fn delete_if(
         &self,
         bucket: &Name,
@@ -133,54 +103,9 @@ impl Client {
         condition: Precondition,
         options: &ConditionalOptions,
     ) -> Result<Conditional, ClientError> {
-        Ok(self.apply(bucket, key, vec![condition], vec![Operation::Delete], options).await?.into())
-    }
-
-    /// Runs operations on one key atomically, if all conditions hold.
-    ///
-    /// Check [`Updated::is_applied`], and [`Updated::results`] for operations that failed, such as an increment
-    /// of text. Set a TTL with [`Operation::Expire`]. See the [outcomes](crate::conditional).
-    pub async fn apply(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        conditions: Vec<Precondition>,
-        operations: Vec<Operation>,
-        options: &ConditionalOptions,
-    ) -> Result<Updated, ClientError> {
-        let deadline = self.deadline(options.timeout);
-        self.send_update(self.build_update(bucket, key, conditions, operations).await?, deadline).await
-    }
-
-    /// Like [`Client::apply`], but returns the consensus rounds. See [`UpdateTrace::result`] for the outcome.
-    pub async fn trace_apply(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        conditions: Vec<Precondition>,
-        operations: Vec<Operation>,
-        options: &ConditionalOptions,
-    ) -> Result<UpdateTrace, ClientError> {
-        let deadline = self.deadline(options.timeout);
-        self.trace_update(self.build_update(bucket, key, conditions, operations).await?, deadline).await
-    }
-
-    /// Resolves the bucket, and refuses values that no node would accept.
-    pub(crate) async fn build_update(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        conditions: Vec<Precondition>,
-        operations: Vec<Operation>,
-    ) -> Result<Update, ClientError> {
-        let (bucket, map) = self.bucket(bucket).await?;
-        let bytes = operations.iter().filter_map(Operation::value).map(Value::len).max().unwrap_or(0) as u64;
-        if bytes > map.value_bytes_max {
-            return Err(failed(Failure::ValueTooLong { bytes, max: map.value_bytes_max }));
-        }
-        let mut update = Update::new(bucket, key.clone(), operations);
-        update.preconditions = conditions;
-        Ok(update)
+        Ok(Conditional::of(
+            &self.apply(bucket, key, vec![condition], vec![Operation::Delete], options).await?,
+        ))
     }
 
     pub(crate) async fn send_update(
@@ -191,23 +116,6 @@ impl Client {
         let token = Token::of(update.bucket, &update.key);
         match self.send_at_most_once(&self.local_map(), token, Verb::Update(update), deadline).await? {
             Completed { answer: Answer::Updated(updated), .. } => Ok(updated),
-            other => Err(outcome_unknown(unexpected_response(&other))),
-        }
-    }
-
-    pub(crate) async fn trace_update(
-        &self,
-        update: Update,
-        deadline: Instant,
-    ) -> Result<UpdateTrace, ClientError> {
-        let token = Token::of(update.bucket, &update.key);
-        match self.send_at_most_once(&self.local_map(), token, Verb::TraceUpdate(update), deadline).await? {
-            Completed { answer: Answer::UpdateTraced(mut trace), .. } => {
-                if let Err(failure) = &mut trace.result {
-                    failure.remove_cause();
-                }
-                Ok(*trace)
-            }
             other => Err(outcome_unknown(unexpected_response(&other))),
         }
     }

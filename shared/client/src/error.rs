@@ -1,7 +1,4 @@
 //! Client errors.
-//!
-//! `Display` says what happened, [`ClientError::cause`] why, and [`ClientError::hint`] what to try.
-//! [`ClientError::outcome`] says whether a failed write may have been applied.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -10,15 +7,18 @@ use std::time::Duration;
 use dynamo_transport::{By, Distrust, LinkError};
 use dynamo_types::error::{ErrorCode, Failure, Outcome};
 use dynamo_types::id::Name;
+use dynamo_types::suggest::near;
 
 use crate::host_port::is_written_well;
 use crate::profile::ProfileError;
-use crate::suggest::near;
 
 /// The most attempts that an error message lists.
 const ATTEMPTS_SHOWN_MAX: usize = 6;
 
 /// Why a request failed, or why its outcome is unknown.
+///
+/// `Display` says what happened, [`Self::cause`] why, and [`Self::hint`] what to try. [`Self::outcome`] says whether a
+/// failed write may have been applied.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// The profile cannot be used.
@@ -37,7 +37,7 @@ pub enum ClientError {
     },
     /// The local UDP socket cannot be opened, or the credentials cannot be used.
     #[error("cannot open a local UDP socket")]
-    Endpoint(LinkError),
+    Endpoint(String),
     /// No node is reachable. The request was not sent.
     #[error("no node is reachable")]
     NoNodeReachable {
@@ -171,8 +171,9 @@ impl ClientError {
     /// A one-line explanation of the cause.
     pub fn cause(&self) -> Option<String> {
         match self {
-            Self::BadAddress { reason, .. } | Self::UnexpectedResponse { reason, .. } => Some(reason.clone()),
-            Self::Endpoint(error) => Some(error.to_string()),
+            Self::BadAddress { reason, .. }
+            | Self::Endpoint(reason)
+            | Self::UnexpectedResponse { reason, .. } => Some(reason.clone()),
             Self::NoNodeReachable { attempts }
             | Self::NotAuthorised { attempts }
             | Self::Failed { attempts, .. }
@@ -325,9 +326,9 @@ pub struct Attempt {
     pub cause: AttemptError,
 }
 
-/// The failed attempts of a request, in order of failure.
+/// The failed attempts of a request, in order of failure. `Display` lists them in one line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Attempts(pub Vec<Attempt>);
+pub struct Attempts(pub(crate) Vec<Attempt>);
 
 impl fmt::Display for Attempts {
     /// One line, without duplicates.

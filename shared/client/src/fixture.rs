@@ -7,18 +7,13 @@ use std::time::Duration;
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Responder, Subject, Window,
 };
-use dynamo_types::compat::{decode_command, decode_query};
 use dynamo_types::error::Failure;
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::key::Key;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::token::Token;
-use dynamo_types::wire::Plane;
-use dynamo_types::wire::admin::AdminResult;
-use dynamo_types::wire::control::{Command, Query, QueryResult};
 use dynamo_types::wire::protocol::{decode_from, encode_for};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
-use serde::Serialize;
 
 use crate::client::Client;
 use crate::request::call::PROBE;
@@ -45,9 +40,6 @@ pub(crate) enum Reply {
 
 type Script = Box<dyn FnMut(&Request) -> Reply + Send>;
 
-/// Handles status or admin requests, given the node's index. `None` sends no response.
-type Handler<Q, A> = Mutex<Box<dyn FnMut(usize, Q) -> Option<A> + Send>>;
-
 pub(crate) struct Shared {
     pub(crate) map: Mutex<ClusterMap>,
     /// Reported in every response.
@@ -59,8 +51,6 @@ pub(crate) struct Shared {
     received: Mutex<Vec<(usize, Request)>>,
     held: Mutex<Vec<(Answer, Responder)>>,
     unanswered: Mutex<Vec<Responder>>,
-    pub(crate) look: Handler<Query, QueryResult>,
-    pub(crate) admin: Handler<Command, AdminResult>,
 }
 
 pub(crate) struct Fixture {
@@ -115,8 +105,6 @@ impl Fixture {
             ignores_probes: Mutex::default(),
             held: Mutex::default(),
             unanswered: Mutex::default(),
-            look: Mutex::new(Box::new(|_, _| None)),
-            admin: Mutex::new(Box::new(|_, _| None)),
         });
         for (number, endpoint) in endpoints.iter().enumerate() {
             tokio::spawn(serve(endpoint.clone(), number, Arc::clone(&shared)));
@@ -199,23 +187,9 @@ async fn serve(endpoint: Endpoint, number: usize, shared: Arc<Shared>) {
 async fn serve_connection(connection: Connection, number: usize, shared: Arc<Shared>) {
     while let Some(incoming) = connection.next_incoming().await {
         let Incoming::Ask { payload, responder } = incoming else { continue };
-        let protocol = connection.protocol();
-        match connection.plane() {
-            Plane::Client => {
-                if shared.request(number, &decode_from(protocol, "request", &payload).unwrap(), responder) {
-                    connection.close("the test says so");
-                }
-            }
-            Plane::Status => {
-                let (query, _) = decode_query(protocol, &payload).unwrap();
-                let answer = (shared.look.lock().unwrap())(number, query);
-                shared.send(answer, responder);
-            }
-            _ => {
-                let answer =
-                    (shared.admin.lock().unwrap())(number, decode_command(protocol, &payload).unwrap());
-                shared.send(answer, responder);
-            }
+        let request = decode_from(connection.protocol(), "request", &payload).unwrap();
+        if shared.request(number, &request, responder) {
+            connection.close("the test says so");
         }
     }
 }
@@ -241,13 +215,13 @@ impl Shared {
             Reply::Final(failure) => {
                 let mut response = Response::new(0, Err(failure));
                 response.is_final = true;
-                self.send(Some(response), responder);
+                send(&response, responder);
             }
             Reply::Overloaded(pause_ms) => {
                 let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
                 let mut response = Response::new(0, result);
                 response.retry_after_ms = Some(pause_ms);
-                self.send(Some(response), responder);
+                send(&response, responder);
             }
             Reply::Silence => self.unanswered.lock().unwrap().push(responder),
             Reply::Hold(answer) => self.held.lock().unwrap().push((answer, responder)),
@@ -275,16 +249,11 @@ impl Shared {
         let mut response = Response::new(state_version, result);
         response.farthest_rtt_ms = self.farthest_rtt_ms.load(Relaxed);
         response.has_local_quorums = self.has_local_quorums.load(Relaxed);
-        self.send(Some(response), responder);
+        send(&response, responder);
     }
+}
 
-    fn send<T: Serialize>(&self, answer: Option<T>, responder: Responder) {
-        match answer {
-            Some(answer) => {
-                let payload = encode_for(responder.protocol(), &answer).unwrap();
-                responder.answer(payload);
-            }
-            None => self.unanswered.lock().unwrap().push(responder),
-        }
-    }
+fn send(response: &Response, responder: Responder) {
+    let payload = encode_for(responder.protocol(), response).unwrap();
+    responder.answer(payload);
 }

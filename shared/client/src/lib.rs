@@ -40,106 +40,126 @@
 //! # }
 //! ```
 //!
+//! [`Client::get_batch`] and [`Client::write_batch`] handle many keys in few requests, and [`Client::scan`] lists the keys
+//! of a bucket.
+//!
+//! # Counters, sets and maps
+//!
+//! These merge by themselves. In a last-writer-wins bucket they stay writable on both sides of a network partition. In a
+//! linearizable bucket the same operations are exact, and need a majority. A bucket that keeps siblings, such as `default`,
+//! has no sets or maps, and its counters need a majority.
+//!
+//! | Type | Concurrent changes |
+//! |---|---|
+//! | [`Counter`] | Every increment counts. |
+//! | [`Set`] | A removed member stays removed, unless it was added again concurrently. |
+//! | [`Map`] | Different fields merge. Within one field the later write wins. |
+//!
+//! The first update gives a key its type. A put, a delete or expiry resets any type. [`TypedError`] says when an update is
+//! safe to repeat.
+//!
+//! ```no_run
+//! use dynamo_client::{Client, Key};
+//!
+//! # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
+//! // dynamo-ctl bucket set shop --create --conflicts lww
+//! let shop = "shop".parse()?;
+//!
+//! let cart = client.set_at(&shop, &Key::new("cart:42")?);
+//! cart.add(["milk", "eggs"]).await?;
+//! cart.remove(["eggs"]).await?;
+//! assert!(cart.contains("milk").await?);
+//!
+//! let visits = client.counter_at(&shop, &Key::new("visits")?);
+//! println!("{} visits", visits.increment(1).await?);
+//!
+//! let user = client.map_at(&shop, &Key::new("user:42")?);
+//! user.set([("name", "Ada"), ("city", "London")]).await?;
+//! assert_eq!(user.get("name").await?, Some("Ada".into()));
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! # Conditional writes
+//!
+//! [`Client::put_if`], [`Client::put_if_absent`] and [`Client::delete_if`] change a key only if a condition holds.
+//! [`Conditional`] lists their outcomes.
+//!
+//! ```no_run
+//! use dynamo_client::{Client, Conditional, ConditionalOptions, GetOptions, Key, Value, Version};
+//!
+//! # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
+//! let (bucket, key) = ("default".parse()?, Key::new("leader")?);
+//! let seen = Version::of(&client.get(&bucket, &key, &GetOptions::default()).await?);
+//! match client.put_if(&bucket, &key, Value::from("alice"), seen.into(), &ConditionalOptions::default()).await? {
+//!     Conditional::Applied(version) => println!("wrote version {version}"),
+//!     Conditional::NotMet(version) => println!("another client wrote version {version} first"),
+//! }
+//! # Ok(())
+//! # }
+//! ```
+//!
 //! # Errors and retries
 //!
 //! Retries reuse the request id, so that nodes can deduplicate writes, and stop at the timeout. When a write
 //! fails, check [`ClientError::outcome`]: [`Outcome::Unchanged`] means that nothing was written, and
 //! [`Outcome::Unknown`] that the write may have been applied. In that case, read the key before writing again.
 //!
-//! # Modules
-//!
-//! | Task | Modules |
-//! |---|---|
-//! | Connect | [`profile`], [`settings`], [`address`], [`peer_cache`] |
-//! | Read and write | [`client`], [`options`], [`update`], [`batch`], [`error`] |
-//! | Counters, sets and maps | [`types`] |
-//! | Compare and swap, count exactly, lock | [`conditional`] |
-//! | List keys and conflicts | [`keys`], [`conflicts`] |
-//! | Query status | [`status`] (one node), [`poll`] (all nodes) |
-//! | Diagnose | [`health`], [`findings`], [`zones`], [`trace`] |
-//! | Change the cluster | [`admin`] |
-//! | Build command-line tools | [`suggest`] (name suggestions), [`shell`] (quoting) |
-//!
 //! # Stability
 //!
-//! Items marked `#[doc(hidden)]`, here and in the re-exported [`dynamo_types`] and [`transport`], are not public API. They
-//! exist for Dynamo's own programs, and any release may change or remove them.
+//! A program that follows the manual, the examples that it names, or this page keeps working with the next release. Other
+//! items may change. The hidden module `internal` is only for Dynamo's own programs.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
-#![warn(missing_docs)]
+#![warn(missing_docs, unnameable_types)]
 
-pub mod address;
-pub mod admin;
+mod address;
 mod at_most_once;
-pub mod batch;
-mod channel;
-pub mod client;
-pub mod clients;
+mod batch;
+mod client;
 mod clock;
-pub mod conditional;
-pub mod conflicts;
-pub mod error;
-pub mod findings;
+mod conditional;
+mod error;
 #[cfg(test)]
 mod fixture;
-pub mod health;
 mod host_port;
-pub mod keys;
-pub mod largest;
 #[doc(hidden)]
-pub mod node_bundle;
-#[doc(hidden)]
-pub mod observe;
-pub mod options;
-pub mod peer_cache;
-pub mod poll;
-pub mod profile;
+pub mod internal;
+mod keys;
+mod options;
+mod profile;
 mod request;
 #[cfg(test)]
 mod sample;
 mod seeds;
-pub mod settings;
-pub mod shell;
-pub mod status;
-pub mod suggest;
+mod settings;
 #[cfg(test)]
 mod tests;
-pub mod trace;
-pub mod types;
-pub mod update;
-#[doc(hidden)]
-pub mod verdict;
-pub mod zones;
+mod types;
+mod update;
 
-pub use admin::Administrator;
-pub use batch::BatchWrite;
-pub use client::Client;
-pub use conditional::{Conditional, ConditionalOptions};
-pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
-pub use error::{Attempt, AttemptError, Attempts, ClientError};
-pub use keys::{KeyStream, PartitionMissing, ScanOptions};
-pub use options::{DeleteOptions, GetOptions, PutOptions, UpdateOptions};
-pub use profile::{Pair, Profile, ProfileError, Profiles};
-pub use settings::Settings;
-pub use status::{Answers, Observer};
-pub use types::{ConvergentOptions, TypedError};
-// The types in the signatures of reads and writes.
-pub use dynamo_transport::Settings as LinkSettings;
-pub use dynamo_transport::credentials::{Credentials, CredentialsError};
-pub use dynamo_transport::error::LinkError;
-pub use dynamo_types::context::Context;
-pub use dynamo_types::error::{Failure, Outcome};
-pub use dynamo_types::id::{BucketId, Name, NodeId, NotAName};
+pub use dynamo_transport::{Clock, Credentials, CredentialsError, Identity, NotAnIdentity, Role};
+pub use dynamo_types::context::{Context, NotAContext};
+pub use dynamo_types::error::{ErrorCode, Failure, Outcome};
+pub use dynamo_types::id::{ClusterId, Name, NodeId, NotAName};
 pub use dynamo_types::key::{Key, KeyLength, Value};
 pub use dynamo_types::level::Durability;
-pub use dynamo_types::map::{Bucket, ClusterMap, ConflictPolicy};
+pub use dynamo_types::map::ConflictPolicy;
 pub use dynamo_types::token::PartitionId;
 pub use dynamo_types::wire::client::{ClockEntry, Got, Sibling, Written};
 pub use dynamo_types::wire::conflict::Circumstances;
-pub use dynamo_types::wire::trace::Trace;
-// Monitoring and administration use most other types of these two crates.
-pub use dynamo_types::wire::rpc::Origin;
-pub use {dynamo_transport as transport, dynamo_types as shared};
+pub use dynamo_types::wire::types::DataType;
+pub use dynamo_types::wire::update::{OperationError, Precondition, Version};
+
+pub use crate::batch::BatchWrite;
+pub use crate::client::Client;
+pub use crate::conditional::{Conditional, ConditionalOptions};
+pub use crate::error::{Attempts, ClientError};
+pub use crate::keys::{KeyStream, PartitionMissing, ScanOptions};
+pub use crate::options::{DeleteOptions, GetOptions, PutOptions, UpdateOptions};
+pub use crate::profile::{Pair, Profile, ProfileError, Profiles};
+pub use crate::settings::{LinkSettings, Settings};
+pub use crate::types::{ConvergentOptions, Counter, Map, Set, TypedError};
 
 /// Compiles the manual's example as a doctest.
 #[cfg(doctest)]

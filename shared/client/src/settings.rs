@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use dynamo_transport::{Credentials, Endpoint, Pool};
+
+use crate::error::ClientError;
+
 /// A coordinator may be silent for this many round trips: a conditional write is forwarded, and then has three phases.
 const ROUND_TRIPS_MAX: u32 = 4;
 
@@ -36,8 +40,8 @@ pub struct Settings {
     pub avoid_max: Duration,
     /// How long a draining node is tried last.
     pub spare_for: Duration,
-    /// Transport settings.
-    pub link: dynamo_transport::Settings,
+    /// The timeouts of connections.
+    pub link: LinkSettings,
 }
 
 impl Default for Settings {
@@ -52,12 +56,50 @@ impl Default for Settings {
             avoid_min: Duration::from_millis(500),
             avoid_max: Duration::from_secs(15),
             spare_for: Duration::from_secs(5),
-            link: dynamo_transport::Settings {
-                // Fail fast for interactive use: a live node completes a handshake in one or two round trips.
-                handshake_timeout: Duration::from_secs(3),
-                ..dynamo_transport::Settings::default()
-            },
+            link: LinkSettings::default(),
         }
+    }
+}
+
+/// The timeouts of a client's connections.
+#[derive(Debug, Clone)]
+pub struct LinkSettings {
+    /// How long a handshake may take.
+    pub handshake_timeout: Duration,
+    /// How long a connection may be silent before it is closed.
+    pub idle_timeout: Duration,
+    /// The interval between keep-alive packets.
+    pub keep_alive: Duration,
+    /// The first pause before a node is dialled again. It doubles with each failure.
+    pub back_off_min: Duration,
+    /// The longest such pause.
+    pub back_off_max: Duration,
+}
+
+impl Default for LinkSettings {
+    fn default() -> Self {
+        let dynamo_transport::Settings { idle_timeout, keep_alive, back_off_min, back_off_max, .. } =
+            dynamo_transport::Settings::default();
+        // Fail fast for interactive use: a live node completes a handshake in one or two round trips.
+        let handshake_timeout = Duration::from_secs(3);
+        Self { handshake_timeout, idle_timeout, keep_alive, back_off_min, back_off_max }
+    }
+}
+
+impl LinkSettings {
+    /// Opens a local socket. Connections are made on demand.
+    pub(crate) fn open_pool(&self, credentials: &Credentials) -> Result<Pool, ClientError> {
+        let Self { handshake_timeout, idle_timeout, keep_alive, back_off_min, back_off_max } = *self;
+        let settings = dynamo_transport::Settings {
+            idle_timeout,
+            keep_alive,
+            handshake_timeout,
+            back_off_min,
+            back_off_max,
+            ..dynamo_transport::Settings::default()
+        };
+        let endpoint = Endpoint::dialer(credentials, settings);
+        endpoint.map(Pool::new).map_err(|error| ClientError::Endpoint(error.to_string()))
     }
 }
 

@@ -23,7 +23,7 @@ impl Client {
     /// round fails, the error [is a conflict](ClientError::is_conflict).
     ///
     /// A counter is passed as its decimal value, and the write resets it, which discards concurrent increments. A
-    /// set or a map is an error. Use [`types`](crate::types) for these.
+    /// set or a map is an error. Use [their handles](crate#counters-sets-and-maps) for these.
     pub async fn update(
         &self,
         bucket: &Name,

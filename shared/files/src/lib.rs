@@ -44,6 +44,11 @@ pub fn read(source: impl Read) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// This machine's host name, or an empty string if it is unknown.
+pub fn host_name() -> String {
+    fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
+}
+
 /// Returns a file's mode if group or others have any access to it.
 pub fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
     let mode = fs::metadata(path)?.mode() & 0o7777;

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
-use dynamo_client::address::resolve;
-use dynamo_client::shell::quoted;
+use dynamo_client::internal::resolve;
 use dynamo_client::{Pair, Profile};
 use dynamo_ops::findings::{Check, Diagnosis, Severity};
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::cluster::NodeView;
 use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use dynamo_client::address::resolve;
+use dynamo_client::internal::resolve;
 use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::Plane;

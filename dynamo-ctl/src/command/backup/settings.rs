@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::Client;
-use dynamo_client::conditional::{Expiry, Operation};
 use dynamo_types::map::SIBLINGS_MAX_MOST;
 use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::options::Quota;
 use dynamo_types::wire::settings::{BucketConfig, BucketConfigPatch};
+use dynamo_types::wire::update::{Expiry, Operation};
 
 use super::differences::{Guarantee, bucket_flags};
 use super::folder::SavedBucket;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::keys::RecordCursor;
+use dynamo_client::internal::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions};
 use dynamo_types::map::Bucket;
 use dynamo_types::token::{PartitionId, leaf_ends};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::address::resolve;
+use dynamo_client::internal::resolve;
 use dynamo_ops::Observer;
 use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
 use dynamo_types::level::Durability;
@@ -147,7 +147,7 @@ async fn profile_nodes(observer: &Observer) -> Vec<(SocketAddr, Whoami)> {
 
 fn by_name(name: &str, listed: &[(SocketAddr, Whoami)]) -> Result<(SocketAddr, Whoami), Problem> {
     listed.iter().find(|(_, whoami)| whoami.name.as_str() == name).cloned().ok_or_else(|| {
-        let near = dynamo_client::suggest::near(name, listed.iter().map(|(_, whoami)| &whoami.name));
+        let near = dynamo_types::suggest::near(name, listed.iter().map(|(_, whoami)| &whoami.name));
         let unknown = Problem::new(
             Exit::NotFound,
             "unknown-node",

@@ -1,6 +1,6 @@
 //! `config check`: validates the configuration file.
 
-use dynamo_client::address::is_written_well;
+use dynamo_client::internal::is_written_well;
 use dynamo_client::{Pair, Profile, Profiles};
 use dynamo_transport::{Credentials, Role};
 
@@ -38,6 +38,7 @@ impl Subcommand for ConfigCheck {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         // The loader reports syntax errors itself, with their line numbers.
         let profiles = app.profiles()?;
+        app.thresholds()?;
         let path = profiles.path().to_owned();
         let text = dynamo_files::read_text(&path).map_err(|error| Problem::unreadable(&path, &error))?;
         let items = findings(&profiles, &path, &text);

@@ -62,7 +62,7 @@ impl Subcommand for ConfigShow {
         let lowercase = |value: &dyn std::fmt::Debug| format!("{value:?}").to_lowercase();
         items.push(setting("output", lowercase(&app.output.format()), app.origin("output")));
         items.push(setting("color", lowercase(&app.global.color), app.origin("color")));
-        items.extend(profiles.thresholds().iter().map(|one| {
+        items.extend(app.thresholds()?.iter().map(|one| {
             setting(&format!("thresholds.{}", one.knob.name), one.knob.unit.text(one.value), Origin::File)
         }));
         app.output.list("config", (), items)?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::{Client, GetOptions};
+use dynamo_ops::trace;
 use dynamo_types::wire::client::{ClockEntry, Got};
 use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
@@ -27,7 +28,7 @@ pub(super) async fn traced(
     options: &GetOptions,
     output: &mut Output,
 ) -> Result<TracedRead, Problem> {
-    let why = match client.trace_get_any(bucket, key, options).await {
+    let why = match trace::get(client, bucket, key, options).await {
         Ok(Trace { result: Ok(TracedAnswer::Got(got)), events, .. }) => {
             return Ok(TracedRead { got, holdings: Some(holdings(&events)) });
         }

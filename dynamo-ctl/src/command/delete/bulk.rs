@@ -1,8 +1,9 @@
 //! Deletes many keys, with a batch of reads and a batch of tombstones at a time.
 
-use dynamo_client::{BatchWrite, Client, ClientError, ConflictPolicy, GetOptions, Origin, PutOptions};
+use dynamo_client::{BatchWrite, Client, ClientError, ConflictPolicy, GetOptions, PutOptions};
 use dynamo_types::map::Bucket;
 use dynamo_types::token::Token;
+use dynamo_types::wire::rpc::Origin;
 use futures_util::{StreamExt, stream};
 
 use super::{Delete, selection};
@@ -227,9 +228,8 @@ impl Delete {
                 _ if self.dry_run => outcomes.push((key, Ok(Outcome::Deleted))),
                 (_, Ok(got)) => {
                     let options = PutOptions { context: Some(got.context), ..options };
-                    let mut write = BatchWrite::new(bucket.clone(), key.clone(), None, options);
-                    write.origin = Some(origin);
-                    writes.push(write);
+                    let write = BatchWrite::new(bucket.clone(), key.clone(), None, options);
+                    writes.push(write.with_origin(Some(origin)));
                     found.push(key);
                 }
             }

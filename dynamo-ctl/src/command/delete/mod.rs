@@ -3,8 +3,8 @@
 mod bulk;
 mod selection;
 
-use dynamo_client::conditional::{Operation, Version};
-use dynamo_client::{DeleteOptions, GetOptions};
+use dynamo_client::{DeleteOptions, GetOptions, Version};
+use dynamo_types::wire::update::Operation;
 
 use crate::app::consent::announce_key;
 use crate::args::condition;

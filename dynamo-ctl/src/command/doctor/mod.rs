@@ -89,7 +89,7 @@ impl Subcommand for Doctor {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let wanted = Overrides::new(app.profiles()?.thresholds(), &self.threshold);
+        let wanted = Overrides::new(&app.thresholds()?, &self.threshold);
         if self.thresholds {
             app.output.document(&wanted.document())?;
             return Ok(Exit::Ok);

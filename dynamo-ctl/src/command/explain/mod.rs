@@ -61,7 +61,7 @@ pub(crate) fn all() -> impl Iterator<Item = Entry> {
 fn unknown(code: &str) -> Problem {
     let known: Vec<Name> = all().filter_map(|entry| entry.code.parse().ok()).collect();
     let unknown = Problem::new(Exit::NotFound, "unknown-code", format!("unknown code `{code}`"));
-    match dynamo_client::suggest::near(code, &known).first() {
+    match dynamo_types::suggest::near(code, &known).first() {
         Some(near) => unknown.with_hint(format!("did you mean {near}?")),
         None => unknown.with_hint("`dynamo-ctl explain` lists all codes"),
     }

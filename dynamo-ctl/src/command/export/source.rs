@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use dynamo_client::keys::RecordCursor;
+use dynamo_client::internal::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions};
 use dynamo_ops::Observer;
 use dynamo_types::id::BucketId;

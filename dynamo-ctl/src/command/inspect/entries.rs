@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::types::{Contents, DataType, Element, Inspection, Stored};
+use dynamo_client::DataType;
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::ClockEntry;
+use dynamo_types::wire::inspect::{Element, Inspection, Stored};
+use dynamo_types::wire::update::Contents;
 
 use crate::prelude::*;
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations};
@@ -116,7 +118,7 @@ fn entries(stored: &Stored) -> impl Iterator<Item = (Content, ClockEntry, bool)>
         // Of concurrent writes to one field, a reader sees only the later.
         let has_lost = matches!((&content, &stored.contents), (
             Content::Field(field, value),
-            Contents::Collection(dynamo_client::types::Collection::Map(fields), _),
+            Contents::Collection(dynamo_types::wire::types::Collection::Map(fields), _),
         ) if fields.get(field) != Some(value));
         Some((content, entry.dot.clone(), stored.data_type == Some(data_type) && !has_lost))
     });

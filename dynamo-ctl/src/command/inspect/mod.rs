@@ -5,7 +5,8 @@ mod replicas;
 
 use std::collections::BTreeMap;
 
-use dynamo_client::types::{Element, Inspection};
+use dynamo_ops::trace::inspect;
+use dynamo_types::wire::inspect::{Element, Inspection};
 
 use self::entries::EntryRow;
 use self::replicas::{ReplicaRow, StoredRecord};
@@ -65,7 +66,7 @@ impl Subcommand for Inspect {
         let bucket = &self.place.bucket;
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
-        let inspection = client.inspect(bucket, &key, Some(app.timeout())).await?;
+        let inspection = inspect(&client, bucket, &key, Some(app.timeout())).await?;
         let map = client.map();
         let silent = inspection.replicas.iter().filter_map(|replica| {
             Some(format!("{}: {}", map.name_of(replica.node), replica.stored.as_ref().err()?))
@@ -141,8 +142,11 @@ fn totals(inspection: &Inspection, map: &ClusterMap) -> Vec<NodeTotal> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_client::types::{Collection, Contents, Contribution, DataType, Replica, Stored};
+    use dynamo_client::DataType;
     use dynamo_types::wire::client::ClockEntry;
+    use dynamo_types::wire::inspect::{Contribution, Replica, Stored};
+    use dynamo_types::wire::types::Collection;
+    use dynamo_types::wire::update::Contents;
 
     use super::*;
     use crate::schema::sample;

@@ -1,6 +1,8 @@
 //! One line for each replica of an inspected key.
 
-use dynamo_client::types::{Contents, DataType, Replica, Stored};
+use dynamo_client::DataType;
+use dynamo_types::wire::inspect::{Replica, Stored};
+use dynamo_types::wire::update::Contents;
 
 use crate::dump::collection::noun;
 use crate::output::fitted;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::suggest::near;
+use dynamo_types::suggest::near;
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::replication::PlanQuery;
@@ -14,8 +14,7 @@ use crate::operation::WaitArgs;
 use crate::prelude::*;
 use crate::schema::change::StagedForm;
 use crate::staging::one_step::{Consent, OneStep};
-use crate::staging::report;
-use crate::staging::{plan_with, stage};
+use crate::staging::{plan_with, report, stage};
 
 const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::OperationFailed]];
 

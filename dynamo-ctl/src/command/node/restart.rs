@@ -3,8 +3,8 @@
 use std::process::Stdio;
 use std::time::Instant;
 
-use dynamo_client::shell::quoted;
 use dynamo_types::id::Boot;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::status::Liveness;
 

@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use dynamo_client::address::is_written_well;
+use dynamo_client::internal::is_written_well;
 use dynamo_client::{Pair, Profile};
+use dynamo_setup::ProfileEditor;
 use dynamo_transport::{Credentials, Role};
 
 use crate::app::consent::announce;
@@ -53,7 +54,7 @@ impl Subcommand for ProfileAdd {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let mut profiles = app.profiles()?;
+        let profiles = app.profiles()?;
         let file = profiles.path().display().to_string();
         let exists = profiles.get(&self.name).is_ok();
         if exists && !self.force {
@@ -62,9 +63,10 @@ impl Subcommand for ProfileAdd {
             return Err(taken.with_hint("choose another name, or replace it with --force").into());
         }
         let profile = self.profile()?;
-        profiles.set(self.name.clone(), profile);
+        let mut editor = ProfileEditor::new(&profiles)?;
+        editor.set(&self.name, &profile);
         if self.current {
-            profiles.set_current(self.name.clone())?;
+            editor.set_current(&self.name)?;
         }
         if self.dry_run {
             app.output.note(&format!("would write the profile {} to {file}", self.name));
@@ -73,7 +75,7 @@ impl Subcommand for ProfileAdd {
         if exists {
             announce(&mut app.output, &self.name, &format!("replace its profile in {file}"));
         }
-        crate::settings::profiles::save(&profiles)?;
+        crate::settings::profiles::save(&editor)?;
         app.output.detail(&format!("saved profile {} to {file}", self.name));
         Ok(Exit::Ok)
     }

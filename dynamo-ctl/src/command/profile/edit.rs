@@ -1,5 +1,7 @@
 //! `profile use` and `profile remove`.
 
+use dynamo_setup::ProfileEditor;
+
 use crate::app::consent::announce;
 use crate::prelude::*;
 use crate::settings::profiles::save;
@@ -21,14 +23,15 @@ impl Subcommand for ProfileUse {
     const EXAMPLES: &[&str] = &["dynamo-ctl profile use prod"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let mut profiles = app.profiles()?;
+        let profiles = app.profiles()?;
+        let mut editor = ProfileEditor::new(&profiles)?;
         let before = profiles.current().map_or_else(|| "none".to_owned(), Name::to_string);
-        profiles.set_current(self.name.clone())?;
+        editor.set_current(&self.name)?;
         if self.dry_run {
             app.output.note(&format!("would change the current profile from {before} to {}", self.name));
             return Ok(Exit::Ok);
         }
-        save(&profiles)?;
+        save(&editor)?;
         app.output.detail(&format!("changed the current profile from {before} to {}", self.name));
         Ok(Exit::Ok)
     }
@@ -51,15 +54,16 @@ impl Subcommand for ProfileRemove {
     const EXAMPLES: &[&str] = &["dynamo-ctl profile remove old"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let mut profiles = app.profiles()?;
-        profiles.remove(&self.name)?;
+        let profiles = app.profiles()?;
+        let mut editor = ProfileEditor::new(&profiles)?;
+        editor.remove(&self.name)?;
         let file = profiles.path().display().to_string();
         if self.dry_run {
             app.output.note(&format!("would remove profile {} from {file}", self.name));
             return Ok(Exit::Ok);
         }
         announce(&mut app.output, &self.name, &format!("remove its profile from {file}"));
-        save(&profiles)?;
+        save(&editor)?;
         app.output.detail(&format!("removed profile {} from {file}", self.name));
         Ok(Exit::Ok)
     }

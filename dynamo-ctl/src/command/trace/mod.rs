@@ -2,10 +2,11 @@
 
 mod update;
 
-use dynamo_client::conditional::{Operation, Precondition, TtlCondition};
-use dynamo_client::{Client, Failure, GetOptions, PutOptions};
+use dynamo_client::{Client, Failure, GetOptions, Precondition, PutOptions};
+use dynamo_ops::trace;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::trace::Trace as PlainTrace;
+use dynamo_types::wire::update::{Operation, TtlCondition};
 
 use crate::args::condition;
 use crate::args::data_args::{KeyLocation, Place, Strictness, WriteArgs};
@@ -139,7 +140,7 @@ impl Trace {
         let trace = if self.is_linearizable(app, &client).await {
             self.consensus(app, &client, key, None, Operation::Get).await?
         } else {
-            self.plain(&client, client.trace_get_any(&self.place.bucket, key, &self.get_options(app)).await?)
+            self.plain(&client, trace::get(&client, &self.place.bucket, key, &self.get_options(app)).await?)
         };
         Ok((client, trace))
     }
@@ -174,7 +175,7 @@ impl Trace {
         let conditions = Vec::from_iter(precondition);
         let options = condition::options(app);
         let trace =
-            client.trace_apply(&self.place.bucket, key, conditions, vec![operation], &options).await?;
+            trace::apply(&client, &self.place.bucket, key, conditions, vec![operation], &options).await?;
         Ok(Traced {
             events: rounds(&trace, false, &client.map()),
             verdict: TraceOutcome::of_update(&trace),
@@ -201,7 +202,7 @@ impl Trace {
         }
         operations.extend(expire(self.ttl, TtlCondition::Always));
         let advise = |problem| errors::with_advice(problem, &operations, self.r);
-        let trace = client.trace_apply_convergent(bucket, key, operations.clone(), &options).await;
+        let trace = trace::apply_convergent(&client, bucket, key, operations.clone(), &options).await;
         let trace = trace.map_err(|error| advise(error.into()))?;
         let result = trace.result.as_ref().map_err(|failure| advise(problem(failure)));
         let result = result.and_then(|updated| errors::check(bucket, key, updated));
@@ -256,7 +257,7 @@ impl Trace {
             time_to_live: self.ttl,
             timeout: Some(app.timeout()),
         };
-        let trace = self.plain(&client, client.trace_put(bucket, key, value, &options).await?);
+        let trace = self.plain(&client, trace::put(&client, bucket, key, value, &options).await?);
         Ok(Some((client, trace)))
     }
 

@@ -2,8 +2,8 @@
 
 use std::os::unix::ffi::OsStrExt;
 
-use dynamo_client::types::Operation;
 use dynamo_types::key::Value;
+use dynamo_types::wire::update::Operation;
 
 use crate::prelude::*;
 

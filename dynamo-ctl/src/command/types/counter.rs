@@ -1,10 +1,11 @@
 //! `counter add`, `get` and `compact`.
 
-use dynamo_client::conditional::Precondition;
-use dynamo_client::types::{Contents, DataType, Element, Inspection, Operation};
-use dynamo_client::{Client, GetOptions};
+use dynamo_client::{Client, DataType, GetOptions, Precondition};
+use dynamo_ops::trace::inspect;
 use dynamo_types::key::Value;
+use dynamo_types::wire::inspect::{Element, Inspection};
 use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::update::{Contents, Operation};
 
 use super::read::{Source, TypedRead};
 use super::write::Target;
@@ -151,7 +152,7 @@ impl Subcommand for CounterCompact {
         let bucket = &self.place.bucket;
         let key = self.place.key(&self.key)?;
         let client = app.client_for_writes(self.dry_run).await?;
-        let inspection = client.inspect(bucket, &key, Some(app.timeout())).await?;
+        let inspection = inspect(&client, bucket, &key, Some(app.timeout())).await?;
         if !self.force {
             check_nothing_is_pending(app, &client.map(), &inspection).await?;
         }

@@ -1,7 +1,9 @@
 //! Reads a key that has to be of one type.
 
-use dynamo_client::types::{Collection, Contents, DataType};
+use dynamo_client::DataType;
 use dynamo_types::key::Value;
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::Contents;
 
 use super::text::Text;
 use crate::args::data_args::{Place, ReadArgs};

@@ -1,7 +1,8 @@
 //! `set add`, `remove`, `members`, `contains` and `count`.
 
-use dynamo_client::types::{DataType, Operation};
+use dynamo_client::DataType;
 use dynamo_types::key::Value;
+use dynamo_types::wire::update::Operation;
 
 use super::input::Input;
 use super::read::Source;

@@ -1,7 +1,7 @@
 //! Runs one operation on a counter, set or map, and reports it.
 
-use dynamo_client::conditional::TtlCondition;
-use dynamo_client::types::{DataType, Operation, Output as Reply};
+use dynamo_client::DataType;
+use dynamo_types::wire::update::{Operation, Output as Reply, TtlCondition};
 
 use crate::app::consent::announce_key;
 use crate::args::data_args::{Place, WriteArgs};

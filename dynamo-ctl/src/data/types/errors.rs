@@ -1,7 +1,8 @@
 //! Why an operation on a counter, set or map failed, and what to try.
 
-use dynamo_client::types::{DataType, Operation, OperationError, Updated};
+use dynamo_client::{DataType, OperationError};
 use dynamo_types::error::ErrorCode;
+use dynamo_types::wire::update::{Operation, Updated};
 
 use crate::prelude::*;
 use crate::problem::StateAfter;

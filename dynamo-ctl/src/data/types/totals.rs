@@ -1,8 +1,9 @@
 //! The warning about a counter that has grown with the restarts of nodes.
 
-use dynamo_client::shell::quoted;
-use dynamo_client::types::{COUNTER_TOTALS_WARNING, DataType};
+use dynamo_client::DataType;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::client::Got;
+use dynamo_types::wire::inspect::COUNTER_TOTALS_WARNING;
 
 use crate::prelude::*;
 use crate::text::KeyEncoding;

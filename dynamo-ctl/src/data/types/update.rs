@@ -1,10 +1,9 @@
 //! Prepares an update of a counter, set or map, and predicts its result for a dry run.
 
-use dynamo_client::Client;
-use dynamo_client::conditional::{Expiry, TtlCondition};
-use dynamo_client::types::{Contents, ConvergentOptions, DataType, Operation, OperationError};
+use dynamo_client::{Client, ConvergentOptions, DataType, OperationError};
 use dynamo_types::key::Value;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::update::{Contents, Expiry, Operation, TtlCondition};
 
 use crate::args::data_args::{KeyLocation, WriteArgs};
 use crate::cluster::buckets::{known, linearizable_buckets};

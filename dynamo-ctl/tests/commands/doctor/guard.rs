@@ -74,7 +74,7 @@ fn every_change_that_explain_recommends_is_tested() {
 /// Covers the branches that no scenario reaches. A command counts for any finding that its file names.
 #[test]
 fn every_change_that_a_rule_recommends_is_tested() {
-    let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/client/src/findings/rules");
+    let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/ops/src/findings/rules");
     for file in files(&rules).iter().filter(|file| !file.ends_with("tests.rs")) {
         let source = fs::read_to_string(rules.join(file)).unwrap();
         for change in changes_in_source(&source) {

@@ -5,16 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Administrator, Answers, ClientError, Observer, Profile, Settings};
+use dynamo_client::internal::Channel;
+use dynamo_client::{ClientError, Profile, Settings};
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::key::VALUE_BYTES_MAX_DEFAULT;
 use dynamo_types::level::Durability;
+use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::admin::{Init, InitMember};
-use dynamo_types::wire::cluster::Status;
-use dynamo_types::wire::control::Query;
+use dynamo_types::wire::cluster::{ClusterView, Status};
+use dynamo_types::wire::control::{Command, FromReport, Query};
 use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::status::{Liveness, Whoami};
+use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::error::DevError;
@@ -29,6 +32,9 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// Each node's response, or why there is none.
+type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
+
 /// Turns the running nodes into a cluster that is ready for requests.
 pub(super) async fn bootstrap(
     manifest: &Manifest,
@@ -37,12 +43,12 @@ pub(super) async fn bootstrap(
 ) -> Result<(), DevError> {
     wait_until_listening(nodes).await?;
     let addresses = manifest.addresses();
-    let observer = connect(profile, &profile.addresses).await?;
-    let members = wait_until_responding(&observer, &addresses).await?;
+    let channel = connect(profile, &profile.addresses).await?;
+    let members = wait_until_responding(&channel, &addresses).await?;
     if members.iter().all(|member| member.state_version.is_none()) {
         initialise(manifest, profile, members).await?;
     }
-    wait_until_ready(&observer, nodes).await
+    wait_until_ready(&channel, nodes).await
 }
 
 /// Waits for the pid files. Connecting before a node listens would cost a handshake timeout.
@@ -55,21 +61,27 @@ pub(super) async fn wait_until_listening(nodes: &[NodeDir]) -> Result<(), DevErr
 }
 
 /// Connects with a short backoff, since every node is about to come up.
-async fn connect(profile: &Profile, addresses: &[String]) -> Result<Observer, DevError> {
+async fn connect(profile: &Profile, addresses: &[String]) -> Result<Channel, DevError> {
     let mut settings = Settings::default();
     // Enough for a handshake at the highest latency between zones.
     settings.link.handshake_timeout = Duration::from_secs(2);
     settings.link.back_off_max = Duration::from_millis(200);
-    let observer = Observer::connect_with(addresses, &profile.credentials(Plane::Status)?, &settings).await;
-    Ok(observer.map_err(|error| not_initialised(&error))?.with_timeout(REQUEST_TIMEOUT))
+    settings.timeout = REQUEST_TIMEOUT;
+    let channel =
+        Channel::open(Plane::Status, addresses, &profile.credentials(Plane::Status)?, &settings).await;
+    channel.map_err(|error| not_initialised(&error))
 }
 
-async fn wait_until_responding(
-    observer: &Observer,
-    addresses: &[SocketAddr],
-) -> Result<Vec<Whoami>, DevError> {
+async fn ask_all<T: FromReport>(channel: &Channel, addresses: &[SocketAddr], query: &Query) -> Answers<T> {
+    let ask = |&address| async move {
+        (address, channel.query(address, query).await.map_err(|failed| failed.into_error(false)))
+    };
+    join_all(addresses.iter().map(ask)).await
+}
+
+async fn wait_until_responding(channel: &Channel, addresses: &[SocketAddr]) -> Result<Vec<Whoami>, DevError> {
     poll_until(async || {
-        let answers = observer.whoami_of_all(addresses).await;
+        let answers = ask_all(channel, addresses, &Query::Whoami).await;
         let silent = problems(&answers, |_| None);
         if silent.is_empty() {
             Ok(answers.into_iter().filter_map(|(_, answer)| answer.ok()).collect())
@@ -81,10 +93,9 @@ async fn wait_until_responding(
 }
 
 async fn initialise(manifest: &Manifest, profile: &Profile, members: Vec<Whoami>) -> Result<(), DevError> {
-    let administrator = Administrator::connect(profile)
-        .await
-        .map_err(|error| not_initialised(&error))?
-        .with_timeout(STEP_TIMEOUT);
+    let mut channel =
+        Channel::to_profile(Plane::Admin, profile).await.map_err(|error| not_initialised(&error))?;
+    channel.timeout = STEP_TIMEOUT;
     let Some(first) = members.first().map(|member| member.address) else { return Ok(()) };
     let init = Init {
         name: manifest.profile.clone(),
@@ -96,12 +107,12 @@ async fn initialise(manifest: &Manifest, profile: &Profile, members: Vec<Whoami>
         buckets: Vec::new(),
         members: members.into_iter().map(member).collect(),
     };
-    let created = if manifest.local_quorums {
-        administrator.init_local_quorums(first, init).await
-    } else {
-        administrator.init(first, init).await
-    };
-    created.map(drop).map_err(|error| not_initialised(&error))
+    let command = if manifest.local_quorums { Command::InitLocalQuorums(init) } else { Command::Init(init) };
+    channel
+        .command(first, &command)
+        .await
+        .map(drop)
+        .map_err(|failed| not_initialised(&failed.into_error(true)))
 }
 
 fn member(whoami: Whoami) -> InitMember {
@@ -110,13 +121,15 @@ fn member(whoami: Whoami) -> InitMember {
 }
 
 /// Waits until all members are ready. Ignores nodes that are waiting to join or have left.
-async fn wait_until_ready(observer: &Observer, nodes: &[NodeDir]) -> Result<(), DevError> {
-    let ours: BTreeSet<SocketAddr> = nodes.iter().filter_map(NodeDir::address).collect();
+async fn wait_until_ready(channel: &Channel, nodes: &[NodeDir]) -> Result<(), DevError> {
+    let ours: Vec<SocketAddr> = nodes.iter().filter_map(NodeDir::address).collect();
     poll_until(async || {
-        let map = observer.find_map().await.map_err(|error| cause(&error))?;
+        let maps = ask_all::<ClusterMap>(channel, &ours, &Query::Map).await;
+        let newest = maps.iter().flat_map(|(_, map)| map).max_by_key(|map| map.version);
+        let map = newest.ok_or_else(|| problems(&maps, |_| None))?;
         let members = map.members.values().map(|member| member.address);
         let members: Vec<_> = members.filter(|address| ours.contains(address)).collect();
-        let answers = observer.fetch_all::<NodeReport>(&members, &Query::Status).await;
+        let answers = ask_all::<NodeReport>(channel, &members, &Query::Status).await;
         let ours = answers.iter().filter_map(|(_, answer)| Some(answer.as_ref().ok()?.whoami.node)).collect();
         let missing = problems(&answers, |status| not_ready_reason(status, &ours));
         if missing.is_empty() { Ok(()) } else { Err(missing) }
@@ -126,16 +139,24 @@ async fn wait_until_ready(observer: &Observer, nodes: &[NodeDir]) -> Result<(), 
 
 /// Waits for the node at `address` to respond, and returns whether it considers itself a member.
 pub(super) async fn is_member(profile: &Profile, address: SocketAddr) -> Result<bool, DevError> {
-    let observer = connect(profile, &[address.to_string()]).await?;
-    let whoami = poll_until(async || observer.whoami(address).await.map_err(|error| cause(&error)));
+    let channel = connect(profile, &[address.to_string()]).await?;
+    let whoami = poll_until(async || {
+        channel
+            .query::<Whoami>(address, &Query::Whoami)
+            .await
+            .map_err(|failed| cause(&failed.into_error(false)))
+    });
     Ok(whoami.await?.state_version.is_some())
 }
 
 /// The status of every current and former member. Empty if the cluster is unreachable.
 pub(super) async fn statuses(profile: &Profile, addresses: &[SocketAddr]) -> BTreeMap<Name, Status> {
-    let Ok(observer) = connect(profile, &profile.addresses).await else { return BTreeMap::new() };
-    let Ok((cluster, _)) = observer.newest_cluster(addresses).await else { return BTreeMap::new() };
-    cluster.nodes.into_iter().map(|node| (node.name, node.status)).collect()
+    let Ok(channel) = connect(profile, &profile.addresses).await else { return BTreeMap::new() };
+    let answers = ask_all::<ClusterView>(&channel, addresses, &Query::Cluster).await;
+    let mut views: Vec<_> = answers.into_iter().flat_map(|(_, view)| view).collect();
+    // The newest view of a node wins, but at first only one member knows of a new node.
+    views.sort_by_key(|view| view.version);
+    views.into_iter().flat_map(|view| view.nodes).map(|node| (node.name, node.status)).collect()
 }
 
 fn not_ready_reason(status: &NodeReport, ours: &BTreeSet<NodeId>) -> Option<String> {

@@ -68,11 +68,14 @@ impl Joining {
         let directory = || layout.directory.clone();
         let manifest =
             Manifest::read(&layout)?.ok_or_else(|| DevError::NoCluster { directory: directory() })?;
-        if !layout.nodes()?.iter().any(|node| node.running_pid().is_some()) {
+        let mut running = layout.nodes()?;
+        running.retain(|node| node.running_pid().is_some());
+        if running.is_empty() {
             return Err(DevError::NotRunning { directory: directory() });
         }
         let profile = Profiles::load(None)?.get(&layout.profile)?;
-        let statuses = bootstrap::statuses(&profile, &manifest.addresses()).await;
+        let addresses: Vec<_> = running.iter().filter_map(NodeDir::address).collect();
+        let statuses = bootstrap::statuses(&profile, &addresses).await;
         let (node, supervisor_lock) =
             NodeSelector { layout: &layout, manifest: &manifest, statuses: &statuses }.select(args)?;
         certificates::create_missing_for_node(&layout, &node)?;

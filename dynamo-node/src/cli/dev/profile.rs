@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use dynamo_client::{Profile, Profiles};
+use dynamo_setup::ProfileEditor;
 use dynamo_transport::Role;
 use dynamo_types::id::Name;
 
@@ -14,12 +15,13 @@ use super::layout::Layout;
 /// It replaces the current profile only if that is also a development cluster, so commands meant for a real
 /// cluster are never redirected.
 pub(super) fn write(layout: &Layout, addresses: &[SocketAddr]) -> Result<bool, DevError> {
-    let mut profiles = Profiles::load(None)?;
+    let profiles = Profiles::load(None)?;
     refuse_if_taken(&profiles, layout)?;
     let may_be_current = profiles.current().is_none_or(is_dev_profile);
-    profiles.set(
-        layout.profile.clone(),
-        Profile {
+    let mut editor = ProfileEditor::new(&profiles)?;
+    editor.set(
+        &layout.profile,
+        &Profile {
             addresses: addresses.iter().map(SocketAddr::to_string).collect(),
             ca: layout.authority().cert,
             admin: Some(layout.user(Role::Admin)),
@@ -29,9 +31,9 @@ pub(super) fn write(layout: &Layout, addresses: &[SocketAddr]) -> Result<bool, D
         },
     );
     if may_be_current {
-        profiles.set_current(layout.profile.clone())?;
+        editor.set_current(&layout.profile)?;
     }
-    profiles.save()?;
+    editor.save()?;
     Ok(may_be_current)
 }
 

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::thread;
 
-use dynamo_client::shell::quoted;
+use dynamo_types::shell::quoted;
 
 use super::args::DevArgs;
 use super::children::{self, NodeExit};

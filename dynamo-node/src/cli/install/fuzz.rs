@@ -1,6 +1,6 @@
 //! Entry points for `shared/fuzz`.
 
-use dynamo_client::node_bundle::NodeBundle;
+use dynamo_setup::NodeBundle;
 
 /// The configuration file after installing a bundle.
 pub fn settings(before: &str, bundle: &NodeBundle) -> Result<String, String> {

@@ -9,7 +9,7 @@ mod settings;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use dynamo_client::node_bundle::NodeBundle;
+use dynamo_setup::NodeBundle;
 use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued};
 
 use crate::cli::InstallArgs;

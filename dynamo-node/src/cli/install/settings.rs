@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use dynamo_client::node_bundle::NodeBundle;
+use dynamo_setup::NodeBundle;
 use toml_edit::{DocumentMut, Item, Table, TableLike, Value};
 
 /// The text of the file with the bundle's settings. `data_dir` applies if the file has none.

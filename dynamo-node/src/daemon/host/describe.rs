@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use dynamo_cli::sandbox::is_service;
-use dynamo_client::findings::viewpoint::{host_name, summary};
+use dynamo_files::host_name;
 use dynamo_transport::Identity;
 use dynamo_types::wire::vitals::Machine;
 
@@ -44,7 +44,7 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
         data_dir: absolute(&config.data_dir),
         certificate_file: absolute(&config.tls.cert),
         key_file: absolute(&config.tls.key),
-        certificate: summary(identity),
+        certificate: identity.summary(),
         disk_free_bytes_min: config.store.disk_free_bytes_min,
         ..Machine::default()
     }

@@ -3,12 +3,14 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use dynamo_client::types::{COLLECTION_ENTRIES_MAX, Collection, Contents, DataType, OperationError};
 use dynamo_client::{
-    Client, ConvergentOptions, DeleteOptions, GetOptions, Name, PutOptions, TypedError, UpdateOptions,
+    Client, ConvergentOptions, DataType, DeleteOptions, GetOptions, Name, OperationError, PutOptions,
+    TypedError, UpdateOptions,
 };
 use dynamo_types::error::Failure;
 use dynamo_types::wire::scan::RecordScan;
+use dynamo_types::wire::types::{COLLECTION_ENTRIES_MAX, Collection};
+use dynamo_types::wire::update::Contents;
 
 use super::{items, key, shop};
 
@@ -47,14 +49,13 @@ fn a_plain_read_of_a_collection_is_an_explicit_error() {
         names_the_set(node_client.get("cart", 2, false).await.err().as_ref());
         names_the_set(client.get(bucket, &cart, &options).await.unwrap_err().failure());
         names_the_set(client.get_batch(&keys, &options).await.remove(0).unwrap_err().failure());
-        names_the_set(client.trace_get(bucket, &cart, &options).await.unwrap().result.err().as_ref());
         let update = client.update(bucket, &cart, &UpdateOptions::default(), |_| Some("lost".into())).await;
         names_the_set(update.unwrap_err().failure());
 
         let milk = Contents::Collection(Collection::Set(items(&["milk"])), None);
         let got = client.get_any_batch(&keys, &options).await.remove(0).unwrap();
         assert_eq!((DataType::of(&got), Contents::of(&got.siblings)), (Some(DataType::Set), milk.clone()));
-        assert!(client.trace_get_any(bucket, &cart, &options).await.unwrap().result.is_ok());
+        assert!(dynamo_ops::trace::get(client, bucket, &cart, &options).await.unwrap().result.is_ok());
         let scan = RecordScan::new(vec![client.map().bucket_named(bucket).unwrap().0]);
         let mut cursor = client.records(scan, &options);
         let mut scanned = Vec::new();

@@ -5,10 +5,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::time::Duration;
 
-use dynamo_client::types::{Contents, Counter};
-use dynamo_client::{ConvergentOptions, Key, Outcome};
+use dynamo_client::{ConvergentOptions, Counter, Key, Outcome};
 use dynamo_testkit::await_until;
 use dynamo_testkit::wait::TIMEOUT;
+use dynamo_types::wire::update::Contents;
 
 use super::{await_converged, key, shop};
 use crate::fixture::{Fixture, NODES};

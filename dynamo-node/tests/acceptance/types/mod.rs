@@ -39,8 +39,12 @@ fn await_converged<'a>(fixture: &Fixture, keys: impl IntoIterator<Item = &'a Key
     for key in keys {
         let mut last = None;
         let has_converged = await_until(TIMEOUT, || {
-            let inspection =
-                last.insert(fixture.runtime.block_on(client.inspect(&fixture.bucket, key, None)));
+            let inspection = last.insert(fixture.runtime.block_on(dynamo_ops::trace::inspect(
+                client,
+                &fixture.bucket,
+                key,
+                None,
+            )));
             inspection.as_ref().is_ok_and(|inspection| {
                 inspection.replicas.iter().filter(|replica| replica.is_owner && replica.is_current).count()
                     == 3

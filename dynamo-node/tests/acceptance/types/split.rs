@@ -1,11 +1,12 @@
 //! The cart of the paper, without its flaw: an item that one side of a split removed does not come back.
 
-use dynamo_client::types::{Collection, Contents};
 use dynamo_client::{Client, ConvergentOptions, Key, Name, Outcome};
 use dynamo_testkit::relay::Relay;
 use dynamo_types::id::NodeId;
 use dynamo_types::token::Token;
 use dynamo_types::wire::status::Liveness;
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::Contents;
 
 use super::{await_converged, items, key, shop};
 use crate::fixture::Fixture;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use dynamo_client::{Client, ClientError, GetOptions, Key, Name, NodeId, Profile, Sibling, Value};
-use dynamo_types::error::Failure;
+use dynamo_client::{Client, ClientError, Key, Name, NodeId, Profile, Sibling, Value};
+use dynamo_ops::trace::inspect;
 
 /// How much of each value is kept.
 const PREVIEW_BYTES: usize = 2_048;
@@ -62,15 +62,9 @@ pub(super) async fn read(profile: &Profile, key: (Name, Key)) -> Versions {
     Versions { key, result }
 }
 
-/// Prefers an inspection, which needs no quorum and causes no read repair. Releases before 0.3 refuse it.
+/// Uses an inspection, which needs no quorum and causes no read repair.
 async fn siblings(client: &Client, (bucket, key): &(Name, Key)) -> Result<Vec<Version>, ClientError> {
-    let inspection = match client.inspect(bucket, key, None).await {
-        Err(ClientError::Failed { failure: Failure::Refused { .. }, .. }) => {
-            let got = client.get(bucket, key, &GetOptions::default()).await?;
-            return Ok(got.siblings.iter().map(|sibling| Version::new(sibling, Vec::new())).collect());
-        }
-        inspection => inspection?,
-    };
+    let inspection = inspect(client, bucket, key, None).await?;
     let dot = |sibling: &Sibling| (sibling.dot.actor, sibling.dot.counter);
     let version = |sibling: &Sibling| {
         let replicas = inspection.replicas.iter().filter(|replica| {

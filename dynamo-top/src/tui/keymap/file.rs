@@ -15,8 +15,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use dynamo_client::suggest::near;
 use dynamo_types::id::Name;
+use dynamo_types::suggest::near;
 use etcetera::BaseStrategy;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};

@@ -1,7 +1,6 @@
-//! Listing keys and records. A node merges each page from at least R owners of every partition in it.
+//! Listing keys. A node merges each page from at least R owners of every partition in it.
 
 mod page;
-mod records;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,7 +17,6 @@ use tokio::task::JoinSet;
 use crate::client::Client;
 use crate::error::ClientError;
 use crate::request::call::failed;
-pub use records::{Record, RecordCursor};
 
 /// The first page is short, for callers who want only a few keys.
 const FIRST_PAGE_KEYS: u32 = 256;

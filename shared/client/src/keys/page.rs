@@ -26,7 +26,7 @@ impl Client {
     }
 
     /// Retries start within the first half of the timeout, so that the last one has time for a real answer.
-    pub(super) async fn retry_page<T, F: Future<Output = Result<T, ClientError>>>(
+    pub(crate) async fn retry_page<T, F: Future<Output = Result<T, ClientError>>>(
         &self,
         timeout: Option<Duration>,
         request: impl Fn(Instant) -> F,
@@ -66,7 +66,7 @@ impl Client {
     }
 
     /// The candidate coordinators for a page that starts at `first`.
-    pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
+    pub(crate) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
         let map = self.local_map();
         let partition = map.partitions.of(first);
         let mut nodes = self.candidates(&map, partition);

@@ -1,4 +1,4 @@
-//! One profile's table in the file. It has keys that [`Profile`] cannot gain without breaking the public API.
+//! One profile's table in the file.
 
 use std::path::PathBuf;
 

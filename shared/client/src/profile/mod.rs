@@ -1,29 +1,9 @@
 //! Connection profiles: the addresses and credentials of each cluster, in one TOML file that all tools share.
-//!
-//! ```toml
-//! current = "dev"
-//!
-//! [profile.dev]
-//! addresses = ["127.0.0.1:7401", "127.0.0.1:7402"]
-//! ca = "dev/ca.pem"
-//! zone = "eu-west"  # optional: see `Profiles::preferred_zone`
-//! admin = { cert = "dev/admin.pem", key = "dev/admin.key" }
-//! client = { cert = "dev/client.pem", key = "dev/client.key" }
-//!
-//! [thresholds]
-//! hints-age = "10m"
-//! ```
-//!
-//! The [thresholds](crate::findings::thresholds) apply to every profile. Paths are relative to the file's
-//! directory. The file holds no secrets, and loading it does not contact the cluster.
 
-mod edit;
 mod entry;
-mod viewpoint;
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::{Credentials, CredentialsError, Role};
@@ -31,21 +11,21 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::Name;
 use dynamo_types::wire::Plane;
 use etcetera::BaseStrategy;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use self::entry::Entry;
-use crate::findings::Adjustments;
 
 /// The environment variable that overrides the path of the profiles file.
-pub const CONFIG_VARIABLE: &str = "DYNAMO_CONFIG";
+const CONFIG_VARIABLE: &str = "DYNAMO_CONFIG";
 
 /// The environment variable that overrides the current profile.
-pub const PROFILE_VARIABLE: &str = "DYNAMO_PROFILE";
+const PROFILE_VARIABLE: &str = "DYNAMO_PROFILE";
 
 /// The environment variable that names the zone whose nodes a client prefers.
-pub const ZONE_VARIABLE: &str = "DYNAMO_ZONE";
+const ZONE_VARIABLE: &str = "DYNAMO_ZONE";
 
-/// The zone that [`ZONE_VARIABLE`] names, unless it is unset or empty.
+/// The zone that `DYNAMO_ZONE` names, unless it is unset or empty.
 pub(crate) fn zone_from_environment() -> Result<Option<Name>, Failure> {
     let zone = std::env::var_os(ZONE_VARIABLE).filter(|zone| !zone.is_empty());
     zone.map(|zone| zone.to_string_lossy().parse()).transpose().map_err(|error| Failure::Refused {
@@ -144,30 +124,29 @@ pub struct Pair {
 }
 
 /// The addresses and credentials for one cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Profile {
     /// Seed nodes, as `host:port`. The other nodes are discovered from them.
     pub addresses: Vec<String>,
     /// The cluster's CA certificate, PEM.
     pub ca: PathBuf,
     /// Whether tools change this cluster only when the profile is named on the command line.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub protected: bool,
     /// An administrator's certificate.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub admin: Option<Pair>,
     /// An operator's certificate, for monitoring.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub operator: Option<Pair>,
     /// A client certificate, for reading and writing data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<Pair>,
 }
 
 impl Profile {
     /// The least privileged certificate that may use a plane.
-    pub fn pair_for(&self, plane: Plane) -> Result<&Pair, ProfileError> {
+    pub(crate) fn pair_for(&self, plane: Plane) -> Result<&Pair, ProfileError> {
         let (wanted, roles): (_, &'static [Role]) = match plane {
             Plane::Client => ("reading and writing data", &[Role::Client, Role::Admin]),
             Plane::Status => ("reading cluster status", &[Role::Operator, Role::Admin, Role::Client]),
@@ -178,10 +157,9 @@ impl Profile {
         found.ok_or(ProfileError::NoCertificate { wanted, roles })
     }
 
-    /// The credentials for a plane, read from their files.
-    pub fn credentials(&self, plane: Plane) -> Result<Credentials, ProfileError> {
-        let pair = self.pair_for(plane)?;
-        Ok(Credentials::read(&self.ca, &pair.cert, &pair.key)?)
+    /// Reads the credentials for [`Client::connect_with`](crate::Client::connect_with): the client certificate, or else the administrator's.
+    pub fn client_credentials(&self) -> Result<Credentials, ProfileError> {
+        self.credentials(Plane::Client)
     }
 
     fn pair_of(&self, role: Role) -> Option<&Pair> {
@@ -209,33 +187,35 @@ impl Profile {
 }
 
 /// The schema of the profiles file.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Contents {
     current: Option<Name>,
-    #[serde(default)]
-    thresholds: Adjustments,
+    #[serde(default, rename = "thresholds")]
+    _thresholds: IgnoredAny,
     #[serde(default)]
     profile: BTreeMap<Name, Entry>,
 }
 
-/// The profiles in one file. Equality ignores formatting.
+/// The profiles file, which `dynamo-ctl profile` manages.
+///
+/// ```toml
+/// current = "dev"
+///
+/// [profile.dev]
+/// addresses = ["127.0.0.1:7401", "127.0.0.1:7402"]
+/// ca = "dev/ca.pem"
+/// zone = "eu-west"  # optional: see `Profiles::preferred_zone`
+/// client = { cert = "dev/client.pem", key = "dev/client.key" }
+/// ```
+///
+/// Paths are relative to the file's directory. The file holds no secrets, and loading it does not contact the cluster.
 #[derive(Debug, Clone)]
 pub struct Profiles {
     path: PathBuf,
     contents: Contents,
-    /// The original text and its parsed form, against which `save` computes its edits.
-    text: String,
-    read: Contents,
+    pub(crate) text: String,
 }
-
-impl PartialEq for Profiles {
-    fn eq(&self, other: &Self) -> bool {
-        (&self.path, &self.contents) == (&other.path, &other.contents)
-    }
-}
-
-impl Eq for Profiles {}
 
 impl Profiles {
     /// `DYNAMO_CONFIG`, or `dynamo/config.toml` in the XDG configuration directory.
@@ -258,27 +238,8 @@ impl Profiles {
     }
 
     fn parse(path: PathBuf, text: &str) -> Result<Self, ProfileError> {
-        match toml::from_str::<Contents>(text) {
-            Ok(contents) => Ok(Self { path, text: text.to_owned(), read: contents.clone(), contents }),
-            Err(error) => {
-                let place =
-                    error.span().map_or_else(|| "somewhere".to_owned(), |span| place(text, span.start));
-                Err(ProfileError::Malformed { path, place, reason: error.message().to_owned() })
-            }
-        }
-    }
-
-    /// Writes the file atomically with mode 0600, creating directories with mode 0700. Unchanged parts keep
-    /// their formatting.
-    ///
-    /// This overwrites changes made since the file was loaded, so load and save close together.
-    pub fn save(&self) -> Result<(), ProfileError> {
-        let failed = |source| ProfileError::File { verb: "write", path: self.path.clone(), source };
-        let text = edit::apply_changes(&self.text, &self.read, &self.contents)
-            .map_err(|error| failed(io::Error::other(error)))?;
-        // Follow a symlink instead of replacing it.
-        let target = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
-        write_atomically(&target, &edit::with_original_encoding(&target, text)).map_err(failed)
+        let contents = parse_toml(&path, text)?;
+        Ok(Self { path, contents, text: text.to_owned() })
     }
 
     /// The path of the profiles file.
@@ -291,41 +252,10 @@ impl Profiles {
         self.contents.current.as_ref()
     }
 
-    /// The file's threshold overrides.
-    pub fn thresholds(&self) -> &Adjustments {
-        &self.contents.thresholds
-    }
-
-    /// Makes a profile the current one.
-    pub fn set_current(&mut self, name: Name) -> Result<(), ProfileError> {
-        if !self.contents.profile.contains_key(&name) {
-            return Err(self.unknown(name));
-        }
-        self.contents.current = Some(name);
-        Ok(())
-    }
-
-    /// Adds a profile, or replaces an existing one and keeps its zone. It becomes current if no other profile
-    /// is.
-    pub fn set(&mut self, name: Name, profile: Profile) {
-        self.contents.current.get_or_insert_with(|| name.clone());
-        let zone = self.contents.profile.remove(&name).and_then(|entry| entry.zone);
-        self.contents.profile.insert(name, Entry { profile, zone });
-    }
-
     /// The zone to pass to [`Client::prefer_zone`](crate::Client::prefer_zone): the one that `DYNAMO_ZONE` names, else the
     /// profile's `zone`. [`Profile`] does not carry it, so `Client::connect` alone honours only the variable.
     pub fn preferred_zone(&self, name: &Name) -> Option<Name> {
         zone_from_environment().ok().flatten().or_else(|| self.contents.profile.get(name)?.zone.clone())
-    }
-
-    /// Removes a profile. If it was current, no profile is current afterwards.
-    pub fn remove(&mut self, name: &Name) -> Result<(), ProfileError> {
-        if self.contents.profile.remove(name).is_none() {
-            return Err(self.unknown(name.clone()));
-        }
-        self.contents.current.take_if(|current| current == name);
-        Ok(())
     }
 
     /// Looks up a profile by name, with its paths resolved.
@@ -375,6 +305,13 @@ impl Profiles {
     }
 }
 
+pub(crate) fn parse_toml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, ProfileError> {
+    toml::from_str(text).map_err(|error| {
+        let place = error.span().map_or_else(|| "somewhere".to_owned(), |span| place(text, span.start));
+        ProfileError::Malformed { path: path.to_owned(), place, reason: error.message().to_owned() }
+    })
+}
+
 fn place(text: &str, at: usize) -> String {
     let before = text.get(..at).unwrap_or(text);
     let line = before.matches('\n').count() + 1;
@@ -382,18 +319,12 @@ fn place(text: &str, at: usize) -> String {
     format!("line {line}, column {column}")
 }
 
-fn write_atomically(path: &Path, text: &str) -> io::Result<()> {
-    if let Some(folder) = path.parent() {
-        dynamo_files::create_directory(folder, 0o700)?;
-    }
-    dynamo_files::replace(path, 0o600, dynamo_files::Writers::Several, |file| file.write_all(text.as_bytes()))
-}
-
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::MetadataExt;
-
     use super::*;
+
+    const FILE: &str = "[thresholds]\nlate = '1s'\n\
+        [profile.dev]\naddresses = []\nca = 'ca.pem'\nclient = { cert = 'client.pem', key = '/elsewhere/client.key' }\n";
 
     fn name(text: &str) -> Name {
         text.parse().unwrap()
@@ -414,39 +345,6 @@ mod tests {
         }
     }
 
-    /// Users edit this file, with any editor.
-    #[test]
-    fn edits_preserve_formatting() {
-        const FILE: &str = "# my notes\ncurrent = 'one' # for now\n\n[thresholds]\nhints-age = \"1h30m\"\n\n\
-            [profile.two]  # the other\nca = \"two.pem\"\naddresses = [\n  \"10.0.0.1:7000\", # the first\n]\n\n\
-            [profile.one]\naddresses = []\nca = 'one.pem'\nprotected = false\n[profile.one.client]\nkey = 'k'\ncert = 'c'\n";
-        let home = tempfile::tempdir().unwrap();
-        let path = home.path().join("config.toml");
-        for (mark, line_end) in [("", "\n"), ("\u{feff}", "\r\n")] {
-            let saved = |text: &str| mark.to_owned() + &text.replace('\n', line_end);
-            let after = |change: &dyn Fn(&mut Profiles)| {
-                fs::write(&path, saved(FILE)).unwrap();
-                let mut profiles = Profiles::load(Some(&path)).unwrap();
-                change(&mut profiles);
-                profiles.save().unwrap();
-                assert_eq!(Profiles::load(Some(&path)).unwrap().contents, profiles.contents);
-                fs::read_to_string(&path).unwrap()
-            };
-            assert_eq!(after(&|_| ()), saved(FILE));
-            let used = after(&|profiles| profiles.set_current(name("two")).unwrap());
-            assert_eq!(used, saved(&FILE.replace("'one' #", "\"two\" #")));
-            let added = after(&|profiles| profiles.set(name("three"), profile()));
-            assert!(added.starts_with(&saved(FILE)) && added.contains("[profile.three]"), "{added}");
-            let renewed = after(&|profiles| {
-                let one = profiles.contents.profile[&name("one")].profile.clone();
-                profiles.set(name("one"), Profile { ca: "new.pem".into(), ..one });
-            });
-            assert_eq!(renewed, saved(&FILE.replace("'one.pem'", "\"new.pem\"")));
-            let removed = after(&|profiles| profiles.remove(&name("one")).unwrap());
-            assert!(removed.contains("# my notes") && removed.contains("# the first"), "{removed}");
-        }
-    }
-
     #[test]
     fn tilde_expands_to_home_directory() {
         let folder = tempfile::tempdir().unwrap();
@@ -455,79 +353,11 @@ mod tests {
     }
 
     #[test]
-    fn saving_keeps_existing_profiles() {
-        let home = tempfile::tempdir().unwrap();
-        let path = home.path().join("new/folder/config.toml");
-        let mut profiles = Profiles::load(Some(&path)).unwrap();
-        assert_eq!(profiles.current(), None);
-        profiles.set(name("dev"), profile());
-        profiles.save().unwrap();
-
-        let mut again = Profiles::load(Some(&path)).unwrap();
-        again.set(name("prod"), Profile { admin: None, ..profile() });
-        again.set_current(name("prod")).unwrap();
-        again.save().unwrap();
-
-        let both = Profiles::load(Some(&path)).unwrap();
-        assert_eq!(both, again);
-        assert_eq!(both.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["dev", "prod"]);
-        assert_eq!(both.current(), Some(&name("prod")));
-        assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, 0o600);
-        assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 1, "nothing is left beside it");
-    }
-
-    #[test]
-    fn thresholds_of_a_file_are_kept_when_a_profile_is_added() {
-        let home = tempfile::tempdir().unwrap();
-        let path = home.path().join("config.toml");
-        fs::write(&path, "[thresholds]\nhints-age = \"10m\"\nhot-rate = 5\n").unwrap();
-        let mut profiles = Profiles::load(Some(&path)).unwrap();
-        profiles.set(name("dev"), profile());
-        profiles.save().unwrap();
-        let again = Profiles::load(Some(&path)).unwrap();
-        let wanted: Vec<_> = again.thresholds().iter().map(|one| (one.knob.name, one.value)).collect();
-        assert_eq!(wanted, [("hints-age", 600_000), ("hot-rate", 5)]);
-        assert!(again.get(&name("dev")).is_ok());
-    }
-
-    #[test]
-    fn a_zone_outlasts_a_renewal_of_its_profile_but_not_a_removal() {
-        let home = tempfile::tempdir().unwrap();
-        let path = home.path().join("config.toml");
-        fs::write(&path, "[profile.dev]\naddresses = []\nca = 'x'\nzone = 'west'\n").unwrap();
-        let zone_after = |is_removed: bool| {
-            let mut profiles = Profiles::load(Some(&path)).unwrap();
-            if is_removed {
-                profiles.remove(&name("dev")).unwrap();
-            }
-            profiles.set(name("dev"), profile());
-            profiles.save().unwrap();
-            Profiles::load(Some(&path)).unwrap().contents.profile[&name("dev")].zone.clone()
-        };
-        assert_eq!([false, true].map(zone_after), [Some(name("west")), None]);
-    }
-
-    #[test]
     fn paths_are_relative_to_the_file() {
-        let mut profiles = Profiles::parse("/etc/dynamo/config.toml".into(), "").unwrap();
-        profiles.set(name("dev"), profile());
+        let profiles = Profiles::parse("/etc/dynamo/config.toml".into(), FILE).unwrap();
         let dev = profiles.get(&name("dev")).unwrap();
         assert_eq!(dev.ca, Path::new("/etc/dynamo/ca.pem"));
         assert_eq!(dev.client.unwrap().key, Path::new("/elsewhere/client.key"));
-    }
-
-    #[test]
-    fn saving_preserves_symlink() {
-        let home = tempfile::tempdir().unwrap();
-        let link = home.path().join("config.toml");
-        let real = home.path().join("real.toml");
-        fs::write(&real, "").unwrap();
-        std::os::unix::fs::symlink(&real, &link).unwrap();
-        let mut profiles = Profiles::load(Some(&link)).unwrap();
-        profiles.set(name("dev"), profile());
-        profiles.save().unwrap();
-        assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
-        assert!(fs::read_to_string(&real).unwrap().contains("[profile.dev]"));
     }
 
     #[test]
@@ -551,22 +381,12 @@ mod tests {
         assert!(refused("current = \n").starts_with("config.toml, line 1, column "), "no value");
         assert!(refused("[profile.\"a b\"]\naddresses=[]\nca=\"x\"\n").contains("`a b` is not a valid name"));
         assert!(refused("[profile.dev]\naddresses = []\n").contains("missing field `ca`"));
-        let threshold = refused("[thresholds]\nlate = \"1s\"\nhint-age = \"1s\"\n");
-        assert!(
-            threshold.starts_with("config.toml, line 3, column 1: unknown threshold `hint-age`"),
-            "{threshold}"
-        );
-        let value = refused("[thresholds]\nlate = 5\n");
-        assert!(value.starts_with("config.toml, line 2, column 8: invalid value `5` for late"), "{value}");
     }
 
     #[test]
     fn unknown_profile_error_lists_available_profiles() {
-        let mut profiles = Profiles::parse("config.toml".into(), "").unwrap();
-        profiles.set(name("dev"), profile());
+        let profiles = Profiles::parse("config.toml".into(), FILE).unwrap();
         let error = profiles.get(&name("prod")).unwrap_err().to_string();
         assert_eq!(error, "profile `prod` not found in config.toml; available profiles: dev");
-        assert!(profiles.set_current(name("prod")).is_err());
-        assert_eq!(profiles.current(), Some(&name("dev")), "the first profile is the current one");
     }
 }

@@ -1,7 +1,9 @@
 //! An update is sent again only if it certainly wrote nothing.
 
+use dynamo_types::wire::update::{Updated, Version};
+
 use super::*;
-use crate::conditional::{Conditional, ConditionalOptions, Updated, Version};
+use crate::conditional::{Conditional, ConditionalOptions};
 
 async fn create(client: &Client, options: &ConditionalOptions) -> Result<Conditional, ClientError> {
     client.put_if_absent(&default_bucket(), &key("lock"), Value::from("me"), options).await

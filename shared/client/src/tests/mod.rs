@@ -6,6 +6,7 @@ mod final_errors;
 mod listing;
 mod outliers;
 mod overload;
+mod traces;
 mod types;
 mod zones;
 
@@ -18,26 +19,21 @@ use std::time::Duration;
 use dynamo_transport::Subject;
 use dynamo_types::context::Context;
 use dynamo_types::error::{Failure, Outcome};
-use dynamo_types::id::{Boot, BucketId, NodeId};
+use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::key::Value;
 use dynamo_types::level::Durability;
 use dynamo_types::map::{Bucket, ConflictPolicy};
-use dynamo_types::quorum::Quorum;
 use dynamo_types::token::{PartitionId, Partitions, Token};
-use dynamo_types::wire::Protocol;
-use dynamo_types::wire::admin::{Done, Init};
 use dynamo_types::wire::client::{ClockEntry, Got, Sibling, Written};
 use dynamo_types::wire::conflict::Circumstances;
-use dynamo_types::wire::control::{Query, Report};
 use dynamo_types::wire::rpc::{Answer, Request, Verb};
-use dynamo_types::wire::status::Whoami;
 
+use crate::Client;
 use crate::error::ClientError;
 use crate::fixture::{Fixture, Reply, default_bucket, fast_failover, key, test_settings};
 use crate::options::{GetOptions, PutOptions, UpdateOptions};
 use crate::sample;
 use crate::settings::Settings;
-use crate::{Administrator, Client, Observer};
 
 fn context() -> Context {
     Context::new("sealed").unwrap()
@@ -459,72 +455,6 @@ async fn an_update_that_has_nothing_to_change_writes_nothing() {
     let options = UpdateOptions::default();
     assert_eq!(client.update(&default_bucket(), &key("cart"), &options, |_| None).await.unwrap(), None);
     assert!(fixture.received().iter().all(|(_, request)| matches!(request.verb, Verb::Get(_))));
-}
-
-fn whoami(number: usize) -> Whoami {
-    Whoami {
-        cluster: sample::CLUSTER,
-        node: NodeId(number as u64 + 1),
-        name: format!("n{}", number + 1).parse().unwrap(),
-        address: ([127, 0, 0, 1], 1).into(),
-        zone: "z".parse().unwrap(),
-        boot: Boot(1),
-        state_version: None,
-        program: "0".into(),
-        serial: None,
-        speaks: Protocol::NEWEST,
-    }
-}
-
-#[tokio::test]
-async fn observer_returns_responses_and_timeouts_in_order() {
-    let fixture = Fixture::of(3);
-    *fixture.shared.look.lock().unwrap() = Box::new(|number, query| match query {
-        Query::Whoami if number == 1 => None,
-        Query::Whoami => Some(Ok(Report::Whoami(whoami(number)))),
-        _ => Some(Err(Failure::Waiting { node: format!("n{}", number + 1) })),
-    });
-    let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
-    let observer = Observer::connect_with(&fixture.addresses(), &operator, &test_settings()).await.unwrap();
-    let error = observer.find_map().await.unwrap_err();
-    assert_eq!(error.code(), "waiting");
-    // Open all connections first, so that only the unresponsive node hits the short timeout.
-    assert_eq!(observer.map_of_all(observer.addresses()).await.len(), 3);
-    let observer = observer.with_timeout(Duration::from_secs(1));
-    let answers = observer.whoami_of_all(observer.addresses()).await;
-    let names: Vec<Option<String>> = answers
-        .iter()
-        .map(|(_, answer)| answer.as_ref().ok().map(|whoami| whoami.name.to_string()))
-        .collect();
-    assert_eq!(names, [Some("n1".into()), None, Some("n3".into())]);
-}
-
-#[tokio::test]
-async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
-    let fixture = Fixture::of(1);
-    let administrator = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
-    let admin =
-        Administrator::connect_with(&fixture.addresses(), &administrator, &test_settings()).await.unwrap();
-    let address = fixture.addresses()[0].parse().unwrap();
-    let init = Init {
-        name: "test".parse().unwrap(),
-        quorum: Quorum::new(1, 1, 1).unwrap(),
-        partitions: Partitions::new(8).unwrap(),
-        strict: false,
-        durability: Durability::Synced,
-        value_bytes_max: 1024,
-        buckets: Vec::new(),
-        members: Vec::new(),
-    };
-    *fixture.shared.admin.lock().unwrap() =
-        Box::new(|_, _| Some(Err(Failure::Conflict { reason: "n1 belongs to a cluster".into() })));
-    let error = admin.init(address, init.clone()).await.unwrap_err();
-    assert_eq!((error.code(), error.outcome()), ("conflict", Outcome::Unchanged));
-    *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Initialised { version: 1 })));
-    assert_eq!(admin.init(address, init.clone()).await.unwrap(), 1);
-    *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| None);
-    let error = admin.with_timeout(Duration::from_millis(500)).init(address, init).await.unwrap_err();
-    assert_eq!(error.outcome(), Outcome::Unknown);
 }
 
 #[tokio::test]

@@ -1,9 +1,10 @@
 //! A node that is alive, but much slower than the others.
 
+use dynamo_types::wire::update::{Updated, Version};
 use tokio::time::{sleep, timeout};
 
 use super::*;
-use crate::conditional::{ConditionalOptions, Updated, Version};
+use crate::conditional::ConditionalOptions;
 use crate::request::route::Candidate;
 
 const DAY: Duration = Duration::from_hours(24);

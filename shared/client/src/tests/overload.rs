@@ -50,7 +50,7 @@ async fn people_see_the_cause_and_programs_the_name() {
     let error = put(&client, "cart").await.unwrap_err();
     assert_eq!(error.to_string(), "n1 is overloaded");
     let attempts = error.into_attempts().0;
-    let plain = crate::AttemptError::Failure(Failure::Busy { node: "n1".into() });
+    let plain = crate::error::AttemptError::Failure(Failure::Busy { node: "n1".into() });
     assert!(!attempts.is_empty() && attempts.iter().all(|attempt| attempt.cause == plain), "{attempts:?}");
 
     client.keep_overload_causes();

@@ -1,12 +1,13 @@
 //! Convergent updates find any live node and go at most once. Only reads that decode collections ask for them.
 
 use dynamo_types::wire::scan::{RecordPage, RecordScan, ScannedRecord};
+use dynamo_types::wire::update::{OperationError, Output, Updated, Version};
 
 use super::*;
-use crate::types::{ConvergentOptions, OperationError, Output, TypedError, Updated};
+use crate::types::{ConvergentOptions, TypedError};
 
 fn sum(sum: i64) -> Reply {
-    let mut updated = Updated::new(true, crate::conditional::Version::unknown(), 0);
+    let mut updated = Updated::new(true, Version::unknown(), 0);
     updated.results = vec![Ok(Output::Integer(sum))];
     Reply::Answer(Answer::Updated(updated))
 }

@@ -1,18 +1,10 @@
-//! Convergent updates, which one node applies and replicates like a put.
+//! The options of convergent updates, which one node applies and replicates like a put.
 
 use std::time::Duration;
 
-use dynamo_types::id::Name;
-use dynamo_types::key::Key;
 use dynamo_types::level::Durability;
-use dynamo_types::wire::conditional::UpdateTrace;
-use dynamo_types::wire::update::{Convergent, Operation, TtlCondition, Update, Updated};
 
-use crate::client::Client;
-use crate::conditional::expiry;
-use crate::error::ClientError;
 use crate::options::GetOptions;
-use crate::request::call::failed;
 
 /// Options for counters, sets and maps. Unset options default to the bucket's settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -79,60 +71,5 @@ impl ConvergentOptions {
 
     pub(super) fn for_get(&self) -> GetOptions {
         GetOptions { r: self.r, strict: self.strict, timeout: self.timeout }
-    }
-}
-
-impl Client {
-    /// Runs operations on one key, without a majority where that is possible.
-    ///
-    /// That takes a last-writer-wins bucket, and operations that [are convergent](Operation::is_convergent).
-    /// Otherwise they run by consensus, as in [`Client::apply`].
-    ///
-    /// Check [`Updated::results`]: if one operation failed, none was applied. A TTL in the options adds a last
-    /// result. See the [outcomes](crate::types#outcomes).
-    pub async fn apply_convergent(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        operations: Vec<Operation>,
-        options: &ConvergentOptions,
-    ) -> Result<Updated, ClientError> {
-        let deadline = self.deadline(options.timeout);
-        self.send_update(self.build_convergent(bucket, key, operations, options).await?, deadline).await
-    }
-
-    /// Like [`Client::apply_convergent`], but returns a trace. See [`UpdateTrace::result`] for the outcome.
-    pub async fn trace_apply_convergent(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        operations: Vec<Operation>,
-        options: &ConvergentOptions,
-    ) -> Result<UpdateTrace, ClientError> {
-        let deadline = self.deadline(options.timeout);
-        self.trace_update(self.build_convergent(bucket, key, operations, options).await?, deadline).await
-    }
-
-    async fn build_convergent(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        mut operations: Vec<Operation>,
-        options: &ConvergentOptions,
-    ) -> Result<Update, ClientError> {
-        let ConvergentOptions { r, w, strict, durability, time_to_live, .. } = *options;
-        let condition =
-            if options.keeps_time_to_live { TtlCondition::HasNoTtl } else { TtlCondition::Always };
-        operations.extend(time_to_live.map(|ttl| Operation::Expire(expiry(Some(ttl)), condition)));
-        let mut update = self.build_update(bucket, key, Vec::new(), operations).await?;
-        self.map().quorum.with(r, w).map_err(|error| failed(error.into()))?;
-        let mut quorums = Convergent::default();
-        quorums.r = r;
-        quorums.w = w;
-        quorums.strict = strict;
-        quorums.durability = durability;
-        update.convergent = Some(quorums);
-        update.is_all_or_nothing = true;
-        Ok(update)
     }
 }

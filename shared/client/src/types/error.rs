@@ -6,6 +6,27 @@ use dynamo_types::wire::update::OperationError;
 use crate::error::ClientError;
 
 /// Why an operation on a counter, a set or a map failed.
+///
+/// An update is sent at most once. After an error, [`Self::outcome`] says whether it may have been applied. If so,
+/// repeating an increment can count it twice. Repeating a change to a set or a map is harmless, unless another client
+/// changed the same member or field in between.
+///
+/// A removal affects only what its coordinator has read, so like a read it fails without R replicas. On the smaller
+/// side of a partition, use [`ConvergentOptions::with_r`](crate::ConvergentOptions::with_r) to accept one.
+///
+/// ```no_run
+/// use dynamo_client::{OperationError, Outcome, Set, TypedError};
+///
+/// # async fn example(cart: Set) {
+/// match cart.add(["bread"]).await {
+///     Ok(added) => println!("{added} added"),
+///     Err(TypedError::Rejected(OperationError::TooManyEntries { .. })) => println!("the cart is full"),
+///     Err(TypedError::Rejected(OperationError::WrongType(held))) => println!("the key holds a {held}"),
+///     Err(error) if error.outcome() == Outcome::Unknown => println!("it may have been added"),
+///     Err(error) => println!("nothing changed: {error}"),
+/// }
+/// # }
+/// ```
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TypedError {

@@ -14,7 +14,7 @@ use crate::client::Client;
 /// A map of byte strings, from [`Client::map_at`]. A missing key is an empty map.
 ///
 /// Within one field the later write wins, and a write wins over a concurrent removal. Every read fetches the whole
-/// map. See the [example](crate::types).
+/// map. See the [example](crate#counters-sets-and-maps).
 #[derive(Debug, Clone)]
 pub struct Map(Handle);
 

@@ -13,7 +13,7 @@ use crate::client::Client;
 
 /// A set of byte strings, from [`Client::set_at`]. A missing key is an empty set.
 ///
-/// An addition wins over a concurrent removal. Every read fetches the whole set. See the [example](crate::types).
+/// An addition wins over a concurrent removal. Every read fetches the whole set. See the [example](crate#counters-sets-and-maps).
 #[derive(Debug, Clone)]
 pub struct Set(Handle);
 

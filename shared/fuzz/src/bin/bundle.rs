@@ -5,7 +5,7 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use dynamo_client::node_bundle::NodeBundle;
+use dynamo_setup::NodeBundle;
 use dynamo_ctl::fuzz::deploy::rewritten;
 use dynamo_fuzz::{SEPARATOR, parts};
 use dynamo_node::Config;

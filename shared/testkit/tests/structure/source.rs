@@ -4,11 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The directories of the crates that the three programs are built from.
-pub(crate) const SHIPPED: [&str; 10] = [
+pub(crate) const SHIPPED: [&str; 12] = [
     "shared",
     "shared/files",
     "shared/transport",
     "shared/client",
+    "shared/ops",
+    "shared/setup",
     "shared/cli",
     "shared/relay",
     "dynamo-node",

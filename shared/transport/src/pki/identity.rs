@@ -13,6 +13,7 @@ use std::fmt::{self, Write};
 
 use dynamo_types::id::{ClusterId, Name, NodeId};
 use dynamo_types::wire::Plane;
+use dynamo_types::wire::vitals::CertificateSummary;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
@@ -118,6 +119,15 @@ pub enum NotAnIdentity {
 }
 
 impl Identity {
+    /// The fields that a node reports about its certificate.
+    pub fn summary(&self) -> CertificateSummary {
+        CertificateSummary {
+            serial: self.serial.clone(),
+            issuer: self.issuer.clone(),
+            until_ms: self.not_after.saturating_mul(1000),
+        }
+    }
+
     /// Parses the identity of the first certificate in PEM text.
     pub fn from_pem(pem: &str) -> Result<Self, NotAnIdentity> {
         Self::from_der(&pem::certificate(pem).map_err(NotAnIdentity::Unreadable)?)

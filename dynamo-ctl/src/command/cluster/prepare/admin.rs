@@ -1,6 +1,7 @@
 //! The administrator's certificate and profile.
 
 use dynamo_client::{Pair, Profile};
+use dynamo_setup::ProfileEditor;
 use dynamo_transport::{Clock, Credentials, Issued, Subject};
 
 use super::issuer::{Issuer, is_fresh};
@@ -22,16 +23,17 @@ pub(super) fn profile(dir: &Path) -> Result<Profile, Problem> {
 }
 
 /// A new profile becomes the current one, unless that would redirect commands that are meant for a real cluster.
-pub(super) fn save_profile(app: &mut App, name: &Name, profile: Profile) -> Result<(), Problem> {
-    let mut profiles = app.profiles()?;
+pub(super) fn save_profile(app: &mut App, name: &Name, profile: &Profile) -> Result<(), Problem> {
+    let profiles = app.profiles()?;
     let is_new = profiles.get(name).is_err();
     let before = profiles.current().cloned();
-    profiles.set(name.clone(), profile);
+    let mut editor = ProfileEditor::new(&profiles)?;
+    editor.set(name, profile);
     if is_new && before.as_ref().is_none_or(|before| before.as_str() == "dev") {
-        profiles.set_current(name.clone())?;
+        editor.set_current(name)?;
     }
-    save(&profiles)?;
-    if profiles.current() != before.as_ref() {
+    save(&editor)?;
+    if editor.current() != before {
         let instead = before.map_or_default(|before| format!(", instead of {before}"));
         app.output.note(&format!("the current profile is now {name}{instead}"));
     } else if let Some(before) = before.filter(|before| is_new && before != name) {

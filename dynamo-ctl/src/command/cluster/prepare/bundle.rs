@@ -1,6 +1,6 @@
 //! Builds a node's bundle, and keeps its certificate while that is suitable.
 
-use dynamo_client::node_bundle::NodeBundle;
+use dynamo_setup::NodeBundle;
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Identity, Subject, Window};
 use dynamo_types::wire::cluster::Status;

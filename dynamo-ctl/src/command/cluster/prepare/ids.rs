@@ -1,6 +1,6 @@
 //! Chooses the id of each node. Only a name that is known to be new gets a new one.
 
-use dynamo_client::shell::quoted;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::cluster::Status;
 
 use super::bundle;

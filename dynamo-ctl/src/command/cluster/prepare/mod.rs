@@ -114,7 +114,7 @@ impl Subcommand for ClusterPrepare {
         ids.record(&mut app.output, &dir);
         admin
             .map_or(Ok(()), |admin| admin.write(&ca))
-            .and_then(|()| admin::save_profile(app, &file.name, profile))
+            .and_then(|()| admin::save_profile(app, &file.name, &profile))
             .and_then(|()| bundles.iter().try_for_each(Bundle::write))
             .map_err(Problem::after_change)?;
         report::print(&mut app.output, rows)?;

@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 
-use dynamo_client::{AttemptError, ClientError, Settings};
+use dynamo_client::internal::AttemptError;
+use dynamo_client::{ClientError, Settings};
 use dynamo_ops::Observer;
 use dynamo_transport::{Authority, By, Clock, Credentials, Distrust, Identity, LinkError, Subject, Window};
 use dynamo_types::id::ClusterId;
@@ -85,7 +86,7 @@ fn distrusted(error: ClientError) -> Vec<(SocketAddr, Distrust)> {
     else {
         return Vec::new();
     };
-    let rejected = attempts.0.into_iter().filter_map(|attempt| match attempt.cause {
+    let rejected = attempts.into_vec().into_iter().filter_map(|attempt| match attempt.cause {
         AttemptError::Link(LinkError::NotAuthorised { addr, by: By::Us, cause, .. }) => Some((addr, cause)),
         _ => None,
     });

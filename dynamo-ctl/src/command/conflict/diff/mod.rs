@@ -74,7 +74,7 @@ impl Subcommand for ConflictDiff {
         if got.siblings.is_empty() {
             return Err(not_found(&key, &self.place.bucket).into());
         }
-        if let Some(data_type) = dynamo_client::types::DataType::of(&got) {
+        if let Some(data_type) = dynamo_client::DataType::of(&got) {
             let error = format!("nothing to compare: the key is a {data_type}, and has no siblings");
             return Err(Problem::new(Exit::NotFound, "no-such-sibling", error)
                 .with_hint("`dynamo-ctl inspect` compares its replicas")

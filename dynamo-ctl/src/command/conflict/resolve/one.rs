@@ -1,8 +1,9 @@
 //! Resolves one key: reads it, applies the strategy and writes with the context of the read.
 
-use dynamo_client::{Client, DeleteOptions, GetOptions, Origin, PutOptions};
+use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::{Got, Written};
+use dynamo_types::wire::rpc::Origin;
 
 use super::from::Target;
 use super::save::SaveFile;

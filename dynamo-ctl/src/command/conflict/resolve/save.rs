@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use dynamo_client::shell::quoted;
+use dynamo_types::shell::quoted;
 
 use crate::prelude::*;
 

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_client::shell::quoted;
 use dynamo_types::key::Value;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::client::Sibling;
 
 use super::strategy::{Prefer, age};

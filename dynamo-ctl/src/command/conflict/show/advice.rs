@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use dynamo_client::shell::quoted;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::client::Sibling;
 
 use crate::command::conflict::resolve::strategy::{Prefer, age};

@@ -4,9 +4,9 @@ mod advice;
 mod cause;
 mod differences;
 
-use dynamo_client::shell::quoted;
-use dynamo_client::types::DataType;
+use dynamo_client::DataType;
 use dynamo_types::key::Value;
+use dynamo_types::shell::quoted;
 use dynamo_types::wire::client::{ClockEntry, Got, Sibling};
 use dynamo_types::wire::conflict::Cause;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Precondition};
-use dynamo_client::types::{Collection, Contents};
-use dynamo_client::{Client, GetOptions, PutOptions};
+use dynamo_client::{Client, ConditionalOptions, GetOptions, Precondition, PutOptions};
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::Got;
 use dynamo_types::wire::settings::BucketConfig;
+use dynamo_types::wire::types::Collection;
+use dynamo_types::wire::update::{Contents, Expiry, Operation};
 
 use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey, RestorableValue};

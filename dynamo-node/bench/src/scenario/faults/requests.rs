@@ -1,8 +1,7 @@
 //! The same commands through the Redis ports of the healthy nodes, and through the Rust client.
 
 use bytes::Bytes;
-use dynamo_client::types::ConvergentOptions;
-use dynamo_client::{Client, Conditional, ConditionalOptions, GetOptions, PutOptions};
+use dynamo_client::{Client, Conditional, ConditionalOptions, ConvergentOptions, GetOptions, PutOptions};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::wire::update::Operation;
 

@@ -563,9 +563,16 @@ fn wall_deadline_ms(deadline: Instant) -> u64 {
 }
 
 /// The deadline for a timeout, capped to avoid overflow.
-pub(crate) fn deadline_after(timeout: Duration) -> Instant {
+pub fn deadline_after(timeout: Duration) -> Instant {
     const FAR: Duration = Duration::from_hours(24 * 365);
     Instant::now() + timeout.min(FAR)
+}
+
+/// The options of a request that accepts sets and maps.
+pub fn any_type() -> Options {
+    let mut options = Options::default();
+    options.reads_collections = true;
+    options
 }
 
 /// Wraps a failure that involved no attempt.

@@ -1,0 +1,86 @@
+//! Formats values for the text of findings.
+
+use dynamo_types::shell::quoted;
+use time::{Date, OffsetDateTime};
+
+/// The number of items that a list shows.
+pub(super) const SHOWN_MAX: usize = 5;
+
+/// Quotes a key as a command argument. `None` if it is not printable text, or looks like a flag.
+pub(super) fn key_argument(key: &[u8]) -> Option<String> {
+    let text = str::from_utf8(key).ok()?;
+    (!text.starts_with('-') && !text.contains(char::is_control)).then(|| quoted(text))
+}
+
+/// Formats a count with its noun: `1 partition`, `2 partitions`.
+pub(super) fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Lists the first few items and counts the rest.
+pub(crate) fn abbreviate<T: ToString>(all: &[T]) -> String {
+    let shown: Vec<String> = all.iter().take(SHOWN_MAX).map(ToString::to_string).collect();
+    let more = all.len() - shown.len();
+    if more == 0 { shown.join(", ") } else { format!("{} and {more} more", shown.join(", ")) }
+}
+
+/// Formats a duration in its two largest units.
+pub(super) fn time(ms: u64) -> String {
+    let seconds = ms / 1000;
+    let days = seconds / 86_400;
+    let hours = seconds / 3600 % 24;
+    let minutes = seconds / 60 % 60;
+    match (days, hours, minutes) {
+        (0, 0, 0) => format!("{seconds}s"),
+        (0, 0, _) => format!("{minutes}m{}s", seconds % 60),
+        (0, ..) => format!("{hours}h{minutes}m"),
+        _ => format!("{days}d{hours}h"),
+    }
+}
+
+/// Formats a UTC date: `2026-11-22`. Saturates at the last date of the calendar.
+pub(super) fn date(ms: u64) -> String {
+    let at = OffsetDateTime::from_unix_timestamp((ms / 1000).cast_signed());
+    at.map_or(Date::MAX, OffsetDateTime::date).to_string()
+}
+
+/// Formats a size in the largest binary unit that fits.
+pub(super) fn size(bytes: u64) -> String {
+    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
+    match UNITS.into_iter().find(|(_, unit)| bytes >= *unit) {
+        None => format!("{bytes}B"),
+        Some((name, unit)) => {
+            let tenths = u128::from(bytes) * 10 / u128::from(unit);
+            format!("{}.{}{name}", tenths / 10, tenths % 10)
+        }
+    }
+}
+
+/// Formats microseconds as milliseconds.
+pub(super) fn ms(us: u32) -> String {
+    format!("{}.{}ms", us / 1000, us % 1000 / 100)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn formats_durations_sizes_and_dates() {
+        assert_eq!((time(61_000), size(1536), ms(12_345)), ("1m1s".into(), "1.5KiB".into(), "12.3ms".into()));
+        let day_ms = 86_400_000;
+        for (day, text) in [
+            (0, "1970-01-01"),
+            (11_016, "2000-02-29"),
+            (20_779, "2026-11-22"),
+            (47_540, "2100-02-28"),
+            (47_541, "2100-03-01"),
+        ] {
+            assert_eq!(
+                (date(day * day_ms), date(day * day_ms + day_ms - 1)),
+                (text.to_owned(), text.to_owned())
+            );
+        }
+        assert_eq!(abbreviate(&[1, 2, 3, 4, 5, 6, 7]), "1, 2, 3, 4, 5 and 2 more");
+    }
+}
