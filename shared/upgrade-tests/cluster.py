@@ -69,7 +69,7 @@ def wait_until(what: str, condition: Callable[[], bool]) -> None:
     while not condition():
         if time.monotonic() > deadline:
             raise Incompatible(f"timed out waiting until {what}")
-        time.sleep(0.1)
+        time.sleep(0.25)
 
 
 class Node:

@@ -12,6 +12,7 @@ ring-change  Stopped while node-4 was leaving, with transfers paused.
 unfinished   Created by 0.3, and then run by this release without `upgrade finish`.
 """
 
+import json
 import re
 import threading
 from collections.abc import Iterator
@@ -22,6 +23,7 @@ from cluster import (
     HEALTHY,
     Cluster,
     Incompatible,
+    attempt,
     empty_cluster,
     empty_home,
     is_at_least,
@@ -33,7 +35,7 @@ from cluster import (
 from records import compare, export, read_xz, records, values
 
 HINTS_DELIVERED = f"{HEALTHY} and all(.items[]; .hints == 0)"
-MAJORITY_SERVES = '.health == "degraded"'
+THREE_CAUGHT_UP = "[.items[] | select(.partitions_uncompared == 0)] | length == 3"
 
 PORT_LOCKS: dict[str, threading.Lock] = {}
 
@@ -59,8 +61,11 @@ def store(fixtures: Path, programs: Path) -> str:
     with unpacked(fixtures, programs) as cluster:
         for number in 1, 2, 4:
             cluster.start(f"cluster/node-{number}")
-        cluster.await_status(MAJORITY_SERVES)
-        require_whole(fixtures, cluster, replicas=2)
+        if fixtures.name == "0.1":
+            read_by_key(fixtures, cluster)
+        else:
+            cluster.await_status(THREE_CAUGHT_UP)
+            require_whole(fixtures, cluster, replicas=2)
         cluster.start("cluster/node-3")
         cluster.await_status(HINTS_DELIVERED)
         require_whole(fixtures, cluster)
@@ -117,6 +122,17 @@ def finish_upgrade(cluster: Cluster) -> None:
         return True
 
     wait_until("gossip has spread each member's release", is_finished)
+
+
+def read_by_key(fixtures: Path, cluster: Cluster) -> None:
+    """This cluster has a bucket with W=1, so no replica catches up while an owner is down, and an export fails."""
+    stored = [line for line in records(read_xz(fixtures / "records.jsonl.xz")) if line["bucket"] == "default"]
+    siblings = {line["key"]["utf8"]: line["siblings"] for line in stored if "utf8" in line["key"]}
+    get: list[str | Path] = [cluster.programs / "dynamo-ctl", "get", "--all", next(iter(siblings))]
+    wait_until("the majority serves", lambda: attempt(*get, env=cluster.env).returncode == 0)
+    replies = map(json.loads, cluster.ctl("get", "--all", "-o", "jsonl", *siblings).splitlines())
+    found = {f"{reply['key']['utf8']} {one.get('value')}" for reply in replies for one in reply["items"]}
+    require_all("values", {f"{key} {one.get('value')}" for key, of in siblings.items() for one in of}, found)
 
 
 def list_by_prefix(fixtures: Path, cluster: Cluster) -> None:
