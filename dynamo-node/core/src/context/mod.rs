@@ -9,7 +9,6 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::wire::rpc::{Answer, Response};
 use dynamo_types::wire::status::Counters;
-use smallvec::SmallVec;
 
 use self::pacing::{Admission, Priority, Throttle};
 use crate::config::Config;
@@ -23,7 +22,7 @@ use crate::interface::pending::{Pending, PendingTable, PurgeStep};
 use crate::metadata::VersionId;
 use crate::record::row::Row;
 use crate::store::{Raise, RowOp, StoreOp, StoreQuery, Ticket};
-use crate::time::{Instant, Now, Timestamp};
+use crate::time::{Now, Timestamp};
 
 /// The origin of an operation, which receives its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +60,8 @@ pub(crate) struct Deferred {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct HintGeneration(u64);
 
-/// The state and outputs that every handler borrows for the duration of one input.
+/// The state and outputs that every handler borrows for the duration of one input. One input may advance many requests,
+/// so nothing here belongs to a single one.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     /// The wall time for requests: this node's clock, unless most members disagree with it.
@@ -87,16 +87,6 @@ pub(crate) struct Context<'a> {
     pub(crate) local_messages: &'a mut VecDeque<Body>,
     /// Corrupt rows found in the local store. Their repair starts after the current input.
     pub(crate) corrupt_rows: &'a mut Vec<Row>,
-    /// The duration of the request's store operation that has just completed.
-    pub(crate) disk_us: u32,
-    /// Set while a write's timer is handled: the nodes whose last acknowledgement was for an earlier write,
-    /// with its arrival time.
-    pub(crate) earlier_acknowledgements: Vec<(NodeId, Instant)>,
-    pub(crate) timing: crate::interface::measure::Observed,
-    /// The caller whose next error is not worth a prompt retry.
-    pub(crate) final_for: Option<Caller>,
-    /// The clients that were answered, and whether they succeeded. Admission control drains them.
-    pub(crate) answered: SmallVec<(CallId, bool), 2>,
 }
 
 impl Context<'_> {
@@ -119,7 +109,6 @@ impl Context<'_> {
         let boot = self.boot;
         let version_id = self.version_id;
         let envelope = Envelope { from, boot, to, version_id, is_draining: self.is_draining, body };
-        self.timing.has_sent = true;
         self.effects.push(Effect::Send(envelope));
     }
 
@@ -209,28 +198,26 @@ impl Context<'_> {
         self.store(StoreOp::Raise(raise), Pending::Purge(step));
     }
 
-    /// Responds to a client request, directly or through the node that forwarded it.
+    /// Responds with only a result.
     pub(crate) fn answer(&mut self, caller: Caller, state_version: u64, result: Result<Answer, Failure>) {
-        if let Err(failure) = &result
+        self.respond(caller, Response::new(state_version, result));
+    }
+
+    /// Adds this node's state to a response, and sends it to the client or to the node that forwarded the request.
+    pub(crate) fn respond(&mut self, caller: Caller, mut response: Response) {
+        if let Err(failure) = &response.result
             && caller != Caller::Internal
         {
             self.count_failure(failure);
         }
-        let is_busy = matches!(result, Err(Failure::Busy { .. }));
-        let mut response = Response::new(state_version, result);
+        let is_busy = matches!(response.result, Err(Failure::Busy { .. }));
         response.wall_ms = Some(self.cluster_time.0);
-        response.timing = self.timing.so_far;
-        self.timing.has_answered = true;
         response.farthest_rtt_ms = u32::try_from(self.farthest_ms).unwrap_or(u32::MAX);
         response.is_draining = self.is_draining;
         response.has_local_quorums = self.has_local_quorums;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
-        response.is_final = self.final_for.take() == Some(caller);
         match caller {
-            Caller::Client(call) => {
-                self.answered.push((call, response.result.is_ok()));
-                self.reply(call, Reply::Client(response));
-            }
+            Caller::Client(call) => self.reply(call, Reply::Client(response)),
             Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response: Box::new(response) }),
             Caller::Internal | Caller::Round => {}
         }

@@ -9,7 +9,9 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::Feature;
 use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::slowlog::Timing;
 
+use super::timing::timed;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -33,13 +35,22 @@ pub(super) struct Confirm {
     answers: BTreeMap<NodeId, KnownVersion>,
     ask_at: Instant,
     deadline: Instant,
+    /// Its timing up to the current event.
+    pub(super) timing: Option<Timing>,
 }
 
 impl Confirm {
     pub(super) fn new(cx: &Context<'_>, params: &RequestParams, known_version: u64) -> Self {
         let now = cx.now.monotonic;
         let deadline = params.deadline.min(now.plus_ms(cx.config.retry_after_ms + cx.farthest_ms));
-        Self { caller: params.caller, known_version, answers: BTreeMap::new(), ask_at: now, deadline }
+        Self {
+            caller: params.caller,
+            known_version,
+            answers: BTreeMap::new(),
+            ask_at: now,
+            deadline,
+            timing: None,
+        }
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: &Event) -> Step {
@@ -69,7 +80,7 @@ impl Confirm {
             // Gossip fetches the newer version that an answer has revealed.
             return Step::Wait(self.ask_at.min(self.deadline));
         };
-        cx.answer(self.caller, state.version, result);
+        cx.respond(self.caller, timed(state.version, result, self.timing));
         Step::Done
     }
 

@@ -9,12 +9,14 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::client;
 use dynamo_types::wire::frame::Traffic;
 use dynamo_types::wire::rpc::{Request, Response, Stamping, Verb};
+use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::trace::Traced;
 
-use super::deadline::left_ms;
+use super::deadline::{deadline_of, left_ms};
 use super::order::POLL_MS;
 use super::settings::{Overrides, Settings};
-use super::update::row_of;
+use super::timing::timed;
+use super::update::runs_in_rounds;
 use super::{Event, Step};
 use crate::collections::small::NodeSet;
 use crate::context::busy::Busy;
@@ -45,6 +47,8 @@ pub(super) struct Forward {
     check_at: Instant,
     next_at: Instant,
     deadline: Instant,
+    /// Its timing up to the current event.
+    pub(super) timing: Option<Timing>,
 }
 
 /// How many fallbacks are tried as coordinator when no owner is up. Any of them may be out of space.
@@ -54,44 +58,18 @@ const FALLBACKS_TRIED_MAX: usize = 3;
 const TRACE_RETURN_MAX_MS: u64 = 100;
 
 impl Forward {
-    /// Prepares to forward a request. `None`: this node coordinates it.
-    pub(super) fn if_needed(
-        cx: &Context<'_>,
-        view: View<'_>,
-        caller: Caller,
-        request: &Request,
-        deadline: Instant,
-    ) -> Result<Option<Self>, Failure> {
-        let (Caller::Client(_), Some(candidates)) = (caller, coordinators(cx, view, request)?) else {
-            return Ok(None);
-        };
-        Ok(Some(Self::new(cx, caller, request, candidates, deadline)))
-    }
-
-    /// Prepares to forward a put to the other owners. `None`: all of them are down.
-    pub(super) fn to_other_owners(
-        cx: &Context<'_>,
-        view: View<'_>,
-        caller: Caller,
-        request: &Request,
-        deadline: Instant,
-    ) -> Option<Self> {
-        let put = put_of(&request.verb)?;
-        let owners = reachable(view, view.local_readers_of(&Row::new(put.bucket, put.key.clone())));
-        (!owners.is_empty()).then(|| Self::new(cx, caller, request, owners, deadline))
-    }
-
+    /// `candidates` has the best coordinator first.
     pub(super) fn new(
         cx: &Context<'_>,
         caller: Caller,
-        request: &Request,
+        request: Request,
         mut candidates: Vec<NodeId>,
-        deadline: Instant,
-    ) -> Self {
+    ) -> Box<Self> {
+        let deadline = deadline_of(cx, &request);
         candidates.reverse();
-        Self {
+        Box::new(Self {
             caller: Some(caller),
-            request: request.clone(),
+            request,
             candidates,
             asked: NodeSet::default(),
             current: None,
@@ -102,18 +80,20 @@ impl Forward {
             check_at: cx.now.monotonic,
             next_at: cx.now.monotonic,
             deadline,
-        }
+            timing: None,
+        })
     }
 
     /// A put that may have to wait for its turn. It stays with a responsive coordinator for longer than other requests.
     pub(super) fn to_queue(
         cx: &Context<'_>,
         caller: Caller,
-        request: &Request,
+        request: Request,
         owners: Vec<NodeId>,
-        deadline: Instant,
-    ) -> Self {
-        Self { queued_since: Some(cx.now.monotonic), ..Self::new(cx, caller, request, owners, deadline) }
+    ) -> Box<Self> {
+        let mut forward = Self::new(cx, caller, request, owners);
+        forward.queued_since = Some(cx.now.monotonic);
+        forward
     }
 
     /// The start time of an unanswered put from [`Self::to_queue`].
@@ -225,14 +205,13 @@ impl Forward {
                 self.wait()
             }
             Err(failure) => {
-                cx.final_for = if response.is_final { self.caller } else { None };
                 self.record_failure(failure);
-                self.give_up(cx, view)
+                self.fail(cx, view, response.is_final)
             }
             result => {
                 self.release_turns(cx, from);
                 if let Some(caller) = self.caller.take() {
-                    cx.answer(caller, response.state_version, result);
+                    cx.respond(caller, timed(response.state_version, result, self.timing));
                 }
                 Step::Done
             }
@@ -322,7 +301,7 @@ impl Forward {
             + view.members.responses.jitter_ms()
             + view.members.queueing_ms(coordinator);
         // Consensus has three phases, and a plain request one. One more allows for a lost packet.
-        let needs_votes = cx.farthest_ms > 0 && row_of(view, Caller::Round, &self.request.verb).is_some();
+        let needs_votes = cx.farthest_ms > 0 && runs_in_rounds(view, &self.request.verb);
         let rounds_ms = if needs_votes { 4 * cx.farthest_ms } else { 2 * cx.quorum_rtt_ms };
         if rounds_ms == 0 {
             return wait_ms;
@@ -337,6 +316,10 @@ impl Forward {
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
+        self.fail(cx, view, false)
+    }
+
+    fn fail(&mut self, cx: &mut Context<'_>, view: View<'_>, is_final: bool) -> Step {
         let Some(caller) = self.caller.take() else { return Step::Done };
         self.may_be_applied |= self.current.is_some();
         let is_write = !matches!(self.request.verb, Verb::Get(_) | Verb::Trace(Traced::Get(_)));
@@ -347,7 +330,9 @@ impl Forward {
             Some(failure) => failure,
             None => silence,
         };
-        cx.answer(caller, view.state().version, Err(failure));
+        let mut response = timed(view.state().version, Err(failure), self.timing);
+        response.is_final = is_final;
+        cx.respond(caller, response);
         Step::Done
     }
 }
@@ -397,8 +382,15 @@ pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<No
     fallbacks
 }
 
+/// The other owners of a put's key. `None`: all of them are down.
+pub(super) fn other_owners(view: View<'_>, verb: &Verb) -> Option<Vec<NodeId>> {
+    let put = put_of(verb)?;
+    let owners = reachable(view, view.local_readers_of(&Row::new(put.bucket, put.key.clone())));
+    (!owners.is_empty()).then_some(owners)
+}
+
 /// The nodes that may coordinate a request instead of this one, in order; `None`: this node may.
-fn coordinators(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
+pub(super) fn coordinators(cx: &Context<'_>, view: View<'_>, verb: &Verb) -> Option<Vec<NodeId>> {
     let state = view.state();
     let me = cx.me.node;
     // A draining or slow node leaves coordination to the other owners if it can.
@@ -408,34 +400,35 @@ fn coordinators(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<O
             .then(|| reachable(view, owners).into_iter().filter(is_available).collect::<Vec<_>>());
         others.filter(|others| !others.is_empty())
     };
-    match &request.verb {
+    match verb {
         Verb::Get(asked) if view.members.is_draining(me) => {
             let row = Row::new(asked.bucket, asked.key.clone());
-            Ok(drain_targets(view.local_readers_of(&row)))
+            drain_targets(view.local_readers_of(&row))
         }
         Verb::Get(asked) | Verb::Trace(Traced::Get(asked)) if cx.quorum_rtt_ms > 0 => {
-            Ok(near_readers(view, asked))
+            near_readers(view, asked)
         }
         Verb::Put(asked) | Verb::Trace(Traced::Put(asked)) => {
             let overrides = Overrides { w: asked.w, strict: asked.strict, ..Overrides::default() };
-            let settings = Settings::of(state, asked.bucket, overrides)?;
+            // An invalid put stays here, and fails when it starts.
+            let settings = Settings::of(state, asked.bucket, overrides).ok()?;
             let row = Row::new(asked.bucket, asked.key.clone());
             let readers = view.local_readers_of(&row);
             if readers.contains(&me) {
-                return Ok(drain_targets(readers));
+                return drain_targets(readers);
             }
             let list = view.preference_list(&row);
             let is_any_up = list.readers.iter().any(|&owner| view.members.is_up(owner));
             if is_any_up || settings.strict {
-                return Ok(Some(reachable(view, &list.readers)));
+                return Some(reachable(view, &list.readers));
             }
             // No owner is up, so the first fallback coordinates, which may be this node (rule P8). If it
             // fails, the next one does.
             let fallbacks = minting_fallbacks(view, &list);
             let is_first = fallbacks.first().is_none_or(|&node| node == me);
-            Ok((!is_first).then_some(fallbacks))
+            (!is_first).then_some(fallbacks)
         }
         // Any node can coordinate a read.
-        _ => Ok(None),
+        _ => None,
     }
 }

@@ -1,5 +1,16 @@
 //! Coordinates client requests (Dynamo §4.5). Each request has its own state machine, as in §5 of the paper.
 //! This module owns them and routes responses and timers to them.
+//!
+//! A new request passes through these modules:
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `overload` | admits it, holds it back or refuses it |
+//! | `route` | decides where and when it runs, and changes nothing |
+//! | `dispatch` | acts on that decision |
+//! | `forward`, `update::delegate` | take it to another node, which begins again at `route` |
+//! | `order` | makes it wait for its key's turn |
+//! | `get`, `put`, `update`, `scan` | coordinate it |
 
 mod confirm;
 pub(crate) mod deadline;
@@ -19,6 +30,7 @@ mod ranking;
 pub(crate) mod reading;
 mod refusal;
 mod resend;
+mod route;
 mod scan;
 mod settings;
 mod sites;
@@ -34,12 +46,13 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::rpc::Response;
+use dynamo_types::wire::slowlog::Timing;
 
 use crate::collections::in_flight::InFlight;
 use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::interface::effect::Notice;
+use crate::interface::effect::{EffectsMark, Notice};
 use crate::interface::measure::Kind;
 use crate::interface::message::{Body, Held, KnownVersion, ReadValidity, ScanBatch, VoteReply};
 use crate::store::{Outcome, StoreFailure};
@@ -169,15 +182,15 @@ struct Entry {
 }
 
 impl Entry {
-    /// Creates an entry whose timer is not yet set.
-    fn new(op: OpId, operation: Operation) -> Self {
+    /// Creates an entry whose timer is not yet set. The operation has produced the effects since `mark`.
+    fn new(cx: &Context<'_>, op: OpId, operation: Operation, mark: EffectsMark) -> Self {
         Self {
             op,
             operation,
             wake: Instant::default(),
             is_limited: false,
             has_turn: false,
-            rounds: timing::Rounds::default(),
+            rounds: timing::Rounds::begin(cx, mark),
         }
     }
 }
@@ -270,7 +283,7 @@ impl Coordinator {
         if let Body::Turn(turn) = body {
             return self.on_turn_message(cx, view, from, turn);
         }
-        cx.timing.reported = Some(timing::reported(from, &body));
+        let reported = timing::reported(from, &body);
         // Any response saves an update its probe, which over a far link is a whole round trip.
         if matches!(body, Body::Stored { .. } | Body::ReadReply { .. }) && view.members.is_far(from) {
             self.updates.responded.insert(from, cx.now.monotonic);
@@ -295,7 +308,7 @@ impl Coordinator {
             Body::Voted(reply) => (reply.op, Event::Voted { from, reply }),
             _ => return,
         };
-        self.deliver(cx, view, op, event);
+        self.deliver_timed(cx, view, op, event, reported);
     }
 
     /// Tells every operation to stop waiting for a node.
@@ -416,11 +429,8 @@ impl Coordinator {
         self.poll_order(cx, view);
         while let Some(&(wake, number)) = self.wakes.first()
             && wake <= cx.now.monotonic
-            && let Some(&Entry { op, ref operation, .. }) = self.operations.get(number)
+            && let Some(&Entry { op, .. }) = self.operations.get(number)
         {
-            if matches!(operation, Operation::Put(_) | Operation::Converge(_)) {
-                cx.earlier_acknowledgements = self.acknowledgements.before(op);
-            }
             self.deliver(cx, view, op, Event::Timer);
             self.abort_if_spinning(cx, view, op);
         }
@@ -451,6 +461,18 @@ impl Coordinator {
     }
 
     fn deliver(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
+        self.deliver_timed(cx, view, op, event, Timing::default());
+    }
+
+    /// Passes an event to its operation. `reported` is the timing that the event's sender has measured.
+    fn deliver_timed(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        event: Event,
+        reported: Timing,
+    ) {
         // Writes that wait for other sites must leave space for new requests.
         let is_crowded =
             view.members.has_remote() && 2 * self.operations.len() > cx.config.shard_operations_max();
@@ -462,27 +484,28 @@ impl Coordinator {
         // A put tolerates early wake-ups and usually ends first, so keeping its timer is cheaper than moving
         // it at each step.
         let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Timer);
-        entry.rounds.before(cx, view, &event);
+        let timing = entry.rounds.until(cx, view, &event, reported);
+        entry.operation.set_timing(timing);
         let distance_ms = match entry.operation {
             // The read and write of this round, plus those of the round that its requests queued behind.
             Operation::Converge(_) => 4 * cx.quorum_rtt_ms,
             _ => entry.rounds.distance_ms(),
         };
         let waited = entry.operation.waiting();
-        let (next_op, mut step) = entry.operation.on(cx, view, op, event);
+        let mark = cx.effects.mark();
+        let (next_op, mut step) = entry.operation.on(cx, view, op, event, &self.acknowledgements);
         if is_crowded
             && let Operation::Put(put) = &mut entry.operation
             && put.stop_awaiting_sites(cx, view)
         {
             step = Step::Done;
         }
-        entry.rounds.after(cx);
+        entry.rounds.advance(cx, timing, mark);
         cx.check("every queued update is counted", self.updates.waiting >= waited);
         self.updates.waiting = (self.updates.waiting + entry.operation.waiting()).saturating_sub(waited);
         if entry.operation.waiting() < waited {
             // The next batch is timed on its own.
-            entry.rounds = timing::Rounds::default();
-            entry.rounds.begin(cx);
+            entry.rounds = timing::Rounds::begin(cx, mark);
         }
         if let Operation::Get(get) = &mut entry.operation
             && let Some(node) = get.take_fast_replica()
@@ -526,7 +549,6 @@ impl Coordinator {
                 if let Operation::Converge(round) = operation {
                     self.updates.continues(round.row(), entry.op);
                 }
-                entry.rounds.begin(cx);
                 self.wakes.insert((wake, entry.op.number()));
                 self.operations.insert(entry.op.number(), Entry { wake, ..entry });
             }

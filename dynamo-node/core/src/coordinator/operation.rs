@@ -2,6 +2,7 @@
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::rpc::{Request, Stamping, Verb};
+use dynamo_types::wire::slowlog::Timing;
 
 use super::confirm::Confirm;
 use super::deadline::deadline_of;
@@ -11,6 +12,8 @@ use super::inspect::Inspect;
 use super::never_retried::NeverRetried;
 use super::put::Put;
 use super::reading::Reader;
+use super::refusal::Refusal;
+use super::resend::Acknowledgements;
 use super::scan::Scan;
 use super::trace::TraceLog;
 use super::update::{Converge, Delegate, Proposer};
@@ -55,6 +58,21 @@ impl Operation {
         }
     }
 
+    /// Sets the timing that a response to the next event reports.
+    pub(super) fn set_timing(&mut self, timing: Timing) {
+        match self {
+            Self::Get(get) => get.set_timing(timing),
+            Self::Put(put) => put.timing = Some(timing),
+            Self::Scan(scan) => scan.timing = Some(timing),
+            Self::Forward(forward) => forward.timing = Some(timing),
+            Self::Confirm(confirm) => confirm.timing = Some(timing),
+            Self::Propose(proposer) => proposer.timing = Some(timing),
+            Self::Converge(round) => round.timing = Some(timing),
+            Self::Delegate(delegate) => delegate.timing = Some(timing),
+            Self::Inspect(inspect) => inspect.timing = Some(timing),
+        }
+    }
+
     /// Handles an event. Returns the operation's id, which changes when it restarts, and its next step.
     pub(super) fn on(
         &mut self,
@@ -62,10 +80,11 @@ impl Operation {
         view: View<'_>,
         op: OpId,
         event: Event,
+        acknowledgements: &Acknowledgements,
     ) -> (OpId, Step) {
         let step = match self {
             Self::Get(get) => return get.handle(cx, view, op, event),
-            Self::Put(put) => match put.on(cx, view, op, event) {
+            Self::Put(put) => match put.on(cx, view, op, event, acknowledgements) {
                 Step::Restart => return put.restart(cx, view),
                 step => step,
             },
@@ -73,7 +92,7 @@ impl Operation {
             Self::Scan(scan) => return scan.on(cx, view, event),
             Self::Forward(forward) => forward.on(cx, view, op, event),
             Self::Propose(proposer) => proposer.on(cx, view, event),
-            Self::Converge(round) => return round.on(cx, view, op, event),
+            Self::Converge(round) => return round.on(cx, view, op, event, acknowledgements),
             Self::Delegate(delegate) => delegate.on(cx, view, op, event),
             Self::Inspect(inspect) => inspect.on(cx, view, event),
         };
@@ -99,7 +118,7 @@ impl Operation {
     }
 }
 
-/// Starts a request's state machine. On failure, nothing was started.
+/// Starts the state machine of a request that this node coordinates. On failure, nothing was started.
 pub(super) fn start(
     cx: &mut Context<'_>,
     view: View<'_>,
@@ -107,14 +126,8 @@ pub(super) fn start(
     caller: Caller,
     request: Request,
     never_retried: &NeverRetried,
-    has_turn: bool,
-) -> Result<(Operation, Step), Failure> {
+) -> Result<(Operation, Step), Refusal> {
     let deadline = deadline_of(cx, &request);
-    if !has_turn && let Some(forward) = Forward::if_needed(cx, view, caller, &request, deadline)? {
-        let mut forward = Box::new(forward);
-        let step = forward.start(cx, view, op);
-        return Ok((Operation::Forward(forward), step));
-    }
     let Request { id, sent_ms, verb, options, .. } = request;
     let (verb, log) = TraceLog::of(cx, verb);
     let wall = intake::reads_at(cx.cluster_time, sent_ms);
@@ -147,6 +160,7 @@ pub(super) fn start(
         }
         _ => Err(Failure::Malformed {
             reason: "internal error: the request reached the wrong handler".to_owned(),
-        }),
+        }
+        .into()),
     }
 }

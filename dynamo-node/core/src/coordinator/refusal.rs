@@ -1,14 +1,36 @@
-//! Refuses the clients of a node that may have been declared lost (rule P12).
+//! Fails a request that has written nothing.
 
 use dynamo_types::error::Failure;
-use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::rpc::{Response, Verb};
 
-use crate::context::Context;
+use crate::context::{Caller, Context};
 use crate::interface::effect::{Departure, Service};
 use crate::view::View;
 
-/// The failure of a client's request, unless this node serves it. Clients of every release then try another node.
-pub(super) fn of_request(cx: &Context<'_>, view: View<'_>, verb: &Verb) -> Option<Failure> {
+#[derive(Debug)]
+pub(super) struct Refusal {
+    pub(super) failure: Failure,
+    /// Whether the failure will outlast a prompt retry on this node.
+    pub(super) is_final: bool,
+}
+
+impl From<Failure> for Refusal {
+    fn from(failure: Failure) -> Self {
+        Self { failure, is_final: false }
+    }
+}
+
+impl Refusal {
+    pub(super) fn send(self, cx: &mut Context<'_>, view: View<'_>, caller: Caller) {
+        let mut response = Response::new(view.state().version, Err(self.failure));
+        response.is_final = self.is_final;
+        cx.respond(caller, response);
+    }
+}
+
+/// The failure of a client's request on a node that may have been declared lost (rule P12), or is about to be released.
+/// The client then tries another node.
+pub(super) fn out_of_service(cx: &Context<'_>, view: View<'_>, verb: &Verb) -> Option<Failure> {
     match view.members.service {
         // It may be released at any moment, and members then ignore it.
         Service::Serving

@@ -23,10 +23,10 @@ impl Acknowledgements {
         self.0.insert(from, (op.number(), now));
     }
 
-    /// The nodes whose last acknowledgement was for an operation before this one, with its time.
-    pub(super) fn before(&self, op: OpId) -> Vec<(NodeId, Instant)> {
-        let earlier = self.0.iter().filter(|(_, (number, _))| *number < op.number());
-        earlier.map(|(&node, &(_, at))| (node, at)).collect()
+    /// When a node last acknowledged a write, if that was for an operation before this one.
+    pub(super) fn before(&self, node: NodeId, op: OpId) -> Option<Instant> {
+        let &(number, at) = self.0.get(&node)?;
+        (number < op.number()).then_some(at)
     }
 }
 
@@ -49,10 +49,15 @@ impl ResendTimer {
     }
 
     /// Whether the link has a backlog, or the node has acknowledged an earlier write in the second half of this wait.
-    pub(super) fn is_queued_at(self, cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
+    pub(super) fn is_queued_at(
+        self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        node: NodeId,
+        acknowledged_at: Option<Instant>,
+    ) -> bool {
         let is_recent = |at| cx.now.monotonic.since_ms(at) <= self.wait_ms / 2;
-        view.members.queueing_ms(node) > 0
-            || cx.earlier_acknowledgements.iter().any(|&(from, at)| from == node && is_recent(at))
+        view.members.queueing_ms(node) > 0 || acknowledged_at.is_some_and(is_recent)
     }
 
     /// The next wait, which is twice as long.

@@ -3,13 +3,15 @@
 //! An operation runs in rounds. A round ends with the response that makes it send again or answer, and only
 //! that response's disk time counts: the other replicas worked in parallel.
 
+use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
+use dynamo_types::wire::rpc::{Answer, Response};
 use dynamo_types::wire::slowlog::Timing;
 
 use super::Event;
 use crate::context::Context;
-use crate::interface::measure::Observed;
-use crate::interface::message::Body;
+use crate::interface::effect::{Effect, EffectsMark};
+use crate::interface::message::{Body, Envelope};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -29,16 +31,30 @@ pub(super) fn reported(from: NodeId, body: &Body) -> Timing {
     timing
 }
 
+/// A response with its operation's timing. One that is sent before the first event has none.
+pub(super) fn timed(state_version: u64, result: Result<Answer, Failure>, timing: Option<Timing>) -> Response {
+    let mut response = Response::new(state_version, result);
+    response.timing = timing;
+    response
+}
+
+/// Adds the number of items that an operation has merged, from which its work is estimated.
+pub(super) fn with_merged_items(timing: Option<Timing>, items: usize) -> Option<Timing> {
+    let mut timing = timing?;
+    timing.merged_items = u32::try_from(items).unwrap_or(u32::MAX);
+    Some(timing)
+}
+
 /// Saturates after 71 minutes.
 pub(crate) fn micros_between(from: Instant, to: Instant) -> u32 {
     u32::try_from(to.0.saturating_sub(from.0)).unwrap_or(u32::MAX)
 }
 
 /// The rounds of one operation.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Rounds {
     /// When the current round began.
-    since: Option<Instant>,
+    since: Instant,
     /// The sums of the earlier rounds.
     disk_us: u32,
     network_us: u32,
@@ -49,16 +65,22 @@ pub(super) struct Rounds {
 }
 
 impl Rounds {
-    /// Starts the first round, unless it has begun.
-    pub(super) fn begin(&mut self, cx: &Context<'_>) {
-        self.since.get_or_insert(cx.now.monotonic);
-        self.has_sent |= cx.timing.has_sent;
+    /// Starts the first round of an operation that has produced the effects since `mark`.
+    pub(super) fn begin(cx: &Context<'_>, mark: EffectsMark) -> Self {
+        let has_sent = cx.effects.since(mark).iter().any(is_message);
+        Self { since: cx.now.monotonic, disk_us: 0, network_us: 0, has_sent, distance_ms: 0, link_ms: 0 }
     }
 
-    /// Call before the operation handles `event`, so that the timing is ready if it responds.
-    pub(super) fn before(&mut self, cx: &mut Context<'_>, view: View<'_>, event: &Event) {
-        let round_us = self.since.map_or(0, |since| micros_between(since, cx.now.monotonic));
-        let mut timing = cx.timing.reported.take().unwrap_or_default();
+    /// The operation's timing up to `event`. `reported` is what the event's sender has measured.
+    pub(super) fn until(
+        &mut self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        event: &Event,
+        reported: Timing,
+    ) -> Timing {
+        let round_us = micros_between(self.since, cx.now.monotonic);
+        let mut timing = reported;
         if matches!(event, Event::Applied(_) | Event::Synced(_) | Event::StoreFailed(_)) {
             timing.replica = Some(cx.me.node);
         }
@@ -67,7 +89,7 @@ impl Rounds {
         let disk_us = if is_local || !self.has_sent { round_us } else { timing.disk_us.min(round_us) };
         timing.disk_us = self.disk_us.saturating_add(disk_us);
         timing.network_us = self.network_us.saturating_add(round_us - disk_us);
-        cx.timing = Observed { so_far: Some(timing), ..Observed::default() };
+        timing
     }
 
     /// The operation's time on far links, up to the current event.
@@ -75,22 +97,31 @@ impl Rounds {
         self.distance_ms + self.link_ms
     }
 
-    /// Call after the operation has handled the event. A resend on a timer starts no round.
-    pub(super) fn after(&mut self, cx: &mut Context<'_>) {
-        self.has_sent |= cx.timing.has_sent;
-        if let Some(timing) = cx.timing.so_far.take().filter(|timing| timing.replica.is_some())
-            && cx.timing.has_sent
-        {
-            self.since = Some(cx.now.monotonic);
+    /// Ends the round if the event with this timing has made the operation send, as the effects since `mark` show.
+    /// A resend on a timer starts no round.
+    pub(super) fn advance(&mut self, cx: &Context<'_>, timing: Timing, mark: EffectsMark) {
+        let effects = cx.effects.since(mark);
+        let has_sent = effects.iter().any(is_message);
+        self.has_sent |= has_sent;
+        if has_sent && timing.replica.is_some() {
+            self.since = cx.now.monotonic;
             self.distance_ms += self.link_ms;
             self.disk_us = timing.disk_us;
             self.network_us = timing.network_us;
         }
         // A proposer goes on with its next batch, which has only queued so far.
-        if cx.timing.has_answered {
-            self.since = Some(cx.now.monotonic);
+        if effects.iter().any(is_response) {
+            self.since = cx.now.monotonic;
             self.disk_us = 0;
             self.network_us = 0;
         }
     }
+}
+
+fn is_message(effect: &Effect) -> bool {
+    matches!(effect, Effect::Send(_))
+}
+
+fn is_response(effect: &Effect) -> bool {
+    matches!(effect, Effect::Reply(..) | Effect::Send(Envelope { body: Body::Forwarded { .. }, .. }))
 }

@@ -9,9 +9,10 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::client::ClockEntry;
-use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::rpc::{Answer, Response, Verb};
 use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
+use super::refusal::Refusal;
 use crate::context::{Caller, Context};
 use crate::interface::message::{Held, ReadValidity};
 use crate::record::Record;
@@ -159,20 +160,14 @@ impl TraceLog {
     }
 
     /// Responds to an untraced request. For a traced one, saves the result until the trace is complete.
-    pub(super) fn answer(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        caller: Caller,
-        result: Result<Answer, Failure>,
-    ) {
-        let (reached, result) = match result {
+    pub(super) fn answer(&mut self, cx: &mut Context<'_>, caller: Caller, response: Response) {
+        let (reached, result) = match response.result {
             Ok(Answer::Got(got)) if self.is_enabled() => (Some(got.replicas), Ok(TracedAnswer::Got(got))),
             Ok(Answer::Written(done)) if self.is_enabled() => {
                 (Some(done.replicas), Ok(TracedAnswer::Written(done)))
             }
             Err(failure) if self.is_enabled() => (None, Err(failure)),
-            result => return cx.answer(caller, view.state().version, result),
+            _ => return cx.respond(caller, response),
         };
         if let Err(failure) = &result {
             cx.count_failure(failure);
@@ -243,10 +238,10 @@ pub(super) fn refuse(
     view: View<'_>,
     caller: Caller,
     traced: &Traced,
-    failure: Failure,
+    refusal: Refusal,
 ) {
-    let Failure::QuorumNotMet { needed, .. } = failure else {
-        return cx.answer(caller, view.state().version, Err(failure));
+    let Failure::QuorumNotMet { needed, .. } = refusal.failure else {
+        return refusal.send(cx, view, caller);
     };
     let row = match traced {
         Traced::Get(get) => Row::new(get.bucket, get.key.clone()),
@@ -255,7 +250,7 @@ pub(super) fn refuse(
     let owners = view.preference_list(&row).readers;
     let mut log = TraceLog::enabled(cx.now);
     log.absent(cx.now, view, &owners);
-    log.answer(cx, view, caller, Err(failure));
+    log.answer(cx, caller, Response::new(view.state().version, Err(refusal.failure)));
     log.respond(cx, view, &owners, needed);
 }
 

@@ -143,4 +143,17 @@ impl Effects {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
+
+    pub(crate) fn mark(&self) -> EffectsMark {
+        EffectsMark(self.0.len())
+    }
+
+    /// The effects that were pushed after the mark was taken.
+    pub(crate) fn since(&self, mark: EffectsMark) -> &[Effect] {
+        self.0.get(mark.0..).unwrap_or_default()
+    }
 }
+
+/// A position among the effects of one input.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct EffectsMark(usize);

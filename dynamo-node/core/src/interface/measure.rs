@@ -2,7 +2,6 @@
 
 use dynamo_types::id::NodeId;
 use dynamo_types::token::{PartitionId, Token};
-use dynamo_types::wire::slowlog::Timing;
 
 use crate::record::row::Row;
 
@@ -82,24 +81,4 @@ pub enum Measure {
         /// The time since the operation began.
         after_us: u64,
     },
-}
-
-/// The timing data collected while handling one input.
-#[derive(Debug, Default)]
-pub(crate) struct Observed {
-    /// The timing reported by the current message.
-    pub(crate) reported: Option<Timing>,
-    /// The timing to attach to a response that is sent now.
-    pub(crate) so_far: Option<Timing>,
-    pub(crate) has_sent: bool,
-    pub(crate) has_answered: bool,
-}
-
-impl Observed {
-    /// Sets [`Timing::merged_items`] for the responses to this input.
-    pub(crate) fn set_merged_items(&mut self, items: usize) {
-        if let Some(timing) = &mut self.so_far {
-            timing.merged_items = u32::try_from(items).unwrap_or(u32::MAX);
-        }
-    }
 }

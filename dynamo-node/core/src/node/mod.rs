@@ -150,11 +150,6 @@ macro_rules! cx {
             effects: $effects,
             local_messages: &mut $node.local_messages,
             corrupt_rows: &mut $node.corrupt_rows,
-            disk_us: 0,
-            earlier_acknowledgements: Vec::new(),
-            timing: $crate::interface::measure::Observed::default(),
-            final_for: None,
-            answered: smallvec::SmallVec::new(),
         }
     };
 }

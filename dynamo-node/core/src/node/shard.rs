@@ -20,7 +20,6 @@ use crate::coordinator::timing::micros_between;
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
 use crate::interface::input::{Input, Intake};
-use crate::interface::measure::Observed;
 use crate::interface::message::{Body, Envelope};
 use crate::interface::pending::{Pending, PendingTable, ReplicaStep};
 use crate::metadata_sync::acceptor;
@@ -88,7 +87,7 @@ impl Shard {
         input: Input,
         effects: &mut Effects,
     ) -> Option<Input> {
-        let mut scope = ShardScope { shard: self, node, entropy, now, effects, disk_us: 0 };
+        let mut scope = ShardScope { shard: self, node, entropy, now, effects };
         match input {
             Input::Client(call, request) => scope.client(call, request, Intake::Limited),
             Input::Request(call, request, intake) => scope.client(call, request, intake),
@@ -117,8 +116,6 @@ pub(super) struct ShardScope<'a> {
     entropy: &'a mut Entropy,
     now: Now,
     effects: &'a mut Effects,
-    /// See [`Context::disk_us`].
-    disk_us: u32,
 }
 
 impl ShardScope<'_> {
@@ -147,16 +144,14 @@ impl ShardScope<'_> {
             effects: self.effects,
             local_messages,
             corrupt_rows: &mut report.corrupt_rows,
-            disk_us: self.disk_us,
-            earlier_acknowledgements: Vec::new(),
-            timing: Observed::default(),
-            final_for: None,
-            answered: smallvec::SmallVec::new(),
         };
         let view = view!(node);
+        let mut mark = cx.effects.mark();
         handler(coordinator, &mut cx, view);
         while let Some(view) = view {
             coordinator.pass_turns(&mut cx, view);
+            coordinator.release_answered(&cx, mark);
+            mark = cx.effects.mark();
             if coordinator.admit_next(&mut cx, view) {
                 continue;
             }
@@ -228,8 +223,12 @@ impl ShardScope<'_> {
             *outranked_by = write_result.outranked_by;
         }
         let is_read = matches!(outcome, Outcome::Query(_));
-        let pending =
-            if is_read { self.take_pending(ticket) } else { self.shard.pending.get_mut(ticket).cloned() };
+        // A write stays pending until it is synced, and reports its duration then.
+        let (pending, disk_us) = if is_read {
+            self.take_pending(ticket)
+        } else {
+            (self.shard.pending.get_mut(ticket).cloned(), 0)
+        };
         let node = self.node;
         // A put may have stored a hint after the last count.
         self.shard.report.recounts_hints |= !is_read
@@ -238,33 +237,37 @@ impl ShardScope<'_> {
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.applied(cx, view, op, outcome),
             (Some(Pending::Acceptor(step)), Some(view)) => {
-                let vote = replica::acceptor::applied(cx, view, &step, outcome);
+                let vote = replica::acceptor::applied(cx, view, &step, outcome, disk_us);
                 if let Some(Pending::Acceptor(step)) = cx.pending.get_mut(ticket) {
                     step.unsynced = vote;
                 }
             }
             (Some(Pending::Scan(step)), Some(view)) => replica::scan::applied(cx, view, step, outcome),
-            (Some(Pending::Replica(step)), Some(view)) => replica::applied(cx, view, &step, outcome),
+            (Some(Pending::Replica(step)), Some(view)) => replica::applied(cx, view, &step, outcome, disk_us),
             _ => {}
         });
     }
 
     fn synced(&mut self, ticket: Ticket, durability: Durability) {
-        let pending = self.take_pending(ticket);
+        let (pending, disk_us) = self.take_pending(ticket);
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
-            (Some(Pending::Acceptor(step)), Some(view)) => replica::acceptor::synced(cx, view, *step),
-            (Some(Pending::Replica(step)), Some(view)) => replica::synced(cx, view, &step, durability),
+            (Some(Pending::Acceptor(step)), Some(view)) => {
+                replica::acceptor::synced(cx, view, *step, disk_us)
+            }
+            (Some(Pending::Replica(step)), Some(view)) => {
+                replica::synced(cx, view, &step, durability, disk_us)
+            }
             _ => {}
         });
     }
 
     /// Handles a failed store operation. Returns whether it was still pending.
     pub(super) fn failed(&mut self, ticket: Ticket, failure: StoreFailure) -> bool {
-        let Some(pending) = self.take_pending(ticket) else { return false };
+        let (Some(pending), disk_us) = self.take_pending(ticket) else { return false };
         self.run(|coordinator, cx, view| match (pending, view) {
             (Pending::Coordinator(op), Some(view)) => coordinator.failed(cx, view, op, failure),
-            (Pending::Acceptor(step), _) => replica::acceptor::failed(cx, &step, failure),
+            (Pending::Acceptor(step), _) => replica::acceptor::failed(cx, &step, failure, disk_us),
             (Pending::Scan(step), _) => replica::scan::failed(cx, &step, &failure),
             (Pending::Replica(step), view) => {
                 if let (ReplicaStep::Read { row, .. }, StoreFailure::Corrupt(_), Some(view)) =
@@ -272,17 +275,16 @@ impl ShardScope<'_> {
                 {
                     coordinator.damaged(cx, view, row);
                 }
-                replica::failed(cx, &step, &failure);
+                replica::failed(cx, &step, &failure, disk_us);
             }
             _ => {}
         });
         true
     }
 
-    /// Removes a finished store operation, records its latency, and returns its continuation.
-    fn take_pending(&mut self, ticket: Ticket) -> Option<Pending> {
-        let (pending, since) = self.shard.pending.remove(ticket)?;
-        self.disk_us = micros_between(since, self.now.monotonic);
+    /// Removes a finished store operation, records its latency, and returns its continuation and its duration in microseconds.
+    fn take_pending(&mut self, ticket: Ticket) -> (Option<Pending>, u32) {
+        let Some((pending, since)) = self.shard.pending.remove(ticket) else { return (None, 0) };
         let is_poll = match pending {
             Pending::Coordinator(op) => self.shard.coordinator.is_poll(op),
             Pending::Replica(ReplicaStep::Read { is_poll, .. }) => is_poll,
@@ -291,7 +293,7 @@ impl ShardScope<'_> {
         if !is_poll {
             self.record_latency(self.now.monotonic.0.saturating_sub(since.0));
         }
-        Some(pending)
+        (Some(pending), micros_between(since, self.now.monotonic))
     }
 
     /// Records a latency sample for admission control.
@@ -365,7 +367,7 @@ impl Node {
         let mut shards = self.lend_shards();
         let mut entropy = self.entropy.clone();
         if let Some(shard) = shards.get_mut(id.index()) {
-            work(ShardScope { shard, node: self, entropy: &mut entropy, now, effects, disk_us: 0 });
+            work(ShardScope { shard, node: self, entropy: &mut entropy, now, effects });
         }
         self.shards = shards;
         self.entropy = entropy;

@@ -26,10 +26,10 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
         Box::new(VoteStep { to: from, op, serial, row: row.clone(), epoch, known, kind, unsynced: None });
     match (question, refusal(cx, view, &step)) {
         (Question::Probe, _) if view.may_propose(&row) => {
-            reply(cx, &step, KeyVote::Granted { record: None, purge_epoch });
+            reply(cx, &step, KeyVote::Granted { record: None, purge_epoch }, 0);
         }
-        (Question::Probe, _) => reply(cx, &step, KeyVote::Abstains),
-        (_, Some(refusal)) => reply(cx, &step, refusal),
+        (Question::Probe, _) => reply(cx, &step, KeyVote::Abstains, 0),
+        (_, Some(refusal)) => reply(cx, &step, refusal, 0),
         (Question::Read, None) => {
             let partition = view.partition_of(&row);
             let query = match known {
@@ -39,7 +39,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
             cx.query(query, Pending::Acceptor(step));
         }
         (Question::Vote(_), None) if cx.pending.is_backlogged(cx.config) => {
-            reply(cx, &step, KeyVote::Failed(Busy::Store.failure(cx)));
+            reply(cx, &step, KeyVote::Failed(Busy::Store.failure(cx)), 0);
         }
         (Question::Vote(motion), None) => {
             cx.update_row(
@@ -56,6 +56,7 @@ pub(crate) fn applied(
     view: View<'_>,
     step: &VoteStep,
     outcome: Outcome,
+    disk_us: u32,
 ) -> Option<KeyVote> {
     let (record, purge_epoch) = match outcome {
         Outcome::Row(write_result) => return voted(cx, step, write_result),
@@ -65,17 +66,17 @@ pub(crate) fn applied(
         }
         _ => return None,
     };
-    grant(cx, view, step, KeyVote::Granted { record, purge_epoch });
+    grant(cx, view, step, KeyVote::Granted { record, purge_epoch }, disk_us);
     None
 }
 
-pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, mut step: VoteStep) {
+pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, mut step: VoteStep, disk_us: u32) {
     if let Some(vote) = step.unsynced.take() {
-        grant(cx, view, &step, vote);
+        grant(cx, view, &step, vote, disk_us);
     }
 }
 
-pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailure) {
+pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailure, disk_us: u32) {
     if matches!(failure, StoreFailure::Corrupt(_)) {
         cx.corrupt_rows.push(step.row.clone());
     }
@@ -85,18 +86,18 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailur
         StoreFailure::Full(reason) => KeyVote::Failed(Failure::Full { node: cx.name(), reason }),
         failure => KeyVote::Failed(Failure::StoreFailed { node: cx.name(), reason: failure.to_string() }),
     };
-    reply(cx, step, vote);
+    reply(cx, step, vote, disk_us);
 }
 
 fn voted(cx: &mut Context<'_>, step: &VoteStep, write_result: WriteResult) -> Option<KeyVote> {
     let record = write_result.record.unwrap_or_default();
     if let Some(rejection) = rejection(cx, step.kind, &record) {
-        reply(cx, step, rejection);
+        reply(cx, step, rejection, 0);
         return None;
     }
     let hash = write_result.encoded.as_ref().map(Encoded::hash);
     if step.to == cx.me.node {
-        reply(cx, step, KeyVote::Applied(hash));
+        reply(cx, step, KeyVote::Applied(hash), 0);
     }
     let is_wanted = matches!(step.kind, VoteKind::Prepare(_)) && (hash.is_none() || hash != step.known);
     Some(KeyVote::Granted { record: is_wanted.then_some(record), purge_epoch: write_result.purge_epoch })
@@ -117,15 +118,15 @@ fn rejection(cx: &Context<'_>, kind: VoteKind, record: &Record) -> Option<KeyVot
 }
 
 /// Sends a vote, unless the ring changed or data was lost during the store operation.
-fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote) {
+fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote, disk_us: u32) {
     cx.measure(Measure::Served {
         kind: if matches!(step.kind, VoteKind::Read) { Kind::Get } else { Kind::Put },
         partition: view.partition_of(&step.row),
         node: cx.me.node,
-        after_us: cx.disk_us.into(),
+        after_us: disk_us.into(),
     });
     let vote = refusal(cx, view, step).unwrap_or(vote);
-    reply(cx, step, vote);
+    reply(cx, step, vote, disk_us);
 }
 
 fn refusal(cx: &Context<'_>, view: View<'_>, step: &VoteStep) -> Option<KeyVote> {
@@ -139,8 +140,8 @@ fn refusal(cx: &Context<'_>, view: View<'_>, step: &VoteStep) -> Option<KeyVote>
     (!is_commit && !view.may_vote(&step.row)).then_some(KeyVote::Abstains)
 }
 
-fn reply(cx: &mut Context<'_>, step: &VoteStep, vote: KeyVote) {
-    let reply =
-        VoteReply { op: step.op, serial: step.serial, vote, wall: cx.cluster_time, disk_us: cx.disk_us };
+/// `disk_us` is the duration of the finished store operation, if the vote has waited for one.
+fn reply(cx: &mut Context<'_>, step: &VoteStep, vote: KeyVote, disk_us: u32) {
+    let reply = VoteReply { op: step.op, serial: step.serial, vote, wall: cx.cluster_time, disk_us };
     cx.send(step.to, Body::Voted(Box::new(reply)));
 }

@@ -139,8 +139,14 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: 
     cx.query(query, Pending::Replica(step));
 }
 
-/// Handles a completed store operation.
-pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, outcome: Outcome) {
+/// Handles a store operation that has completed after `disk_us`.
+pub(crate) fn applied(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    step: &ReplicaStep,
+    outcome: Outcome,
+    disk_us: u32,
+) {
     match (step, outcome) {
         (ReplicaStep::Read { to, op, row, known, validity, wants_digest, .. }, Outcome::Query(found)) => {
             let (held, purge_epoch) = match found {
@@ -163,7 +169,7 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
             // Report the worse of the states before and after the read: the store may have lost data in
             // between.
             let validity = view.validity(row).max(*validity);
-            cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us: cx.disk_us });
+            cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us });
         }
         (ReplicaStep::Store { .. }, Outcome::Row(write_result)) => {
             cx.counters.lww_losses += write_result.losses.lww;
@@ -174,7 +180,13 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
 }
 
 /// Acknowledges a write once it is durable.
-pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, durability: Durability) {
+pub(crate) fn synced(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    step: &ReplicaStep,
+    durability: Durability,
+    disk_us: u32,
+) {
     if let &ReplicaStep::Store { to, op, ref row, fallback_for, outranked_by } = step {
         // It is measured here because a store need not report an uneventful merge as applied.
         if view.members.is_remote(to) {
@@ -183,15 +195,15 @@ pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, d
                 kind: Kind::Put,
                 partition,
                 node: cx.me.node,
-                after_us: cx.disk_us.into(),
+                after_us: disk_us.into(),
             });
         }
-        cx.send(to, Body::Stored { op, fallback_for, durability, outranked_by, disk_us: cx.disk_us });
+        cx.send(to, Body::Stored { op, fallback_for, durability, outranked_by, disk_us });
     }
 }
 
 /// Reports a store failure to the coordinator.
-pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFailure) {
+pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFailure, disk_us: u32) {
     match *step {
         ReplicaStep::Store { to, op, ref row, .. } => {
             if let StoreFailure::Outdated { raised, .. } = *failure {
@@ -210,10 +222,7 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
         }
         ReplicaStep::Read { to, op, validity, .. } => {
             // The epoch is meaningless without a record.
-            cx.send(
-                to,
-                Body::ReadReply { op, held: Held::Unreadable, validity, purge_epoch: 0, disk_us: cx.disk_us },
-            );
+            cx.send(to, Body::ReadReply { op, held: Held::Unreadable, validity, purge_epoch: 0, disk_us });
         }
     }
 }

@@ -56,47 +56,48 @@ impl Get {
     pub(super) fn choose_source(&mut self, cx: &Context<'_>, view: View<'_>) {
         let me = cx.me.node;
         let members = view.members;
-        let has_local = self.known.is_some() || self.intact_owners.contains(&me);
+        let has_local = self.attempt.known.is_some() || self.attempt.intact_owners.contains(&me);
         if cx.quorum_rtt_ms == 0 || has_local || self.is_for_repair || self.log.is_enabled() {
             return;
         }
         let is_asked = |owner: &NodeId| {
-            self.tally.awaits(*owner) && self.hedge_targets.iter().all(|hedge| hedge.node != *owner)
+            self.attempt.tally.awaits(*owner) && self.hedge.targets.iter().all(|hedge| hedge.node != *owner)
         };
         let owners = self.list.readers.iter().copied().filter(is_asked);
         let nearest =
             owners.min_by_key(|&owner| (!members.is_up(owner), members.round_trip_ms(owner), owner != me));
-        self.digests.source = nearest.map(|source| {
+        self.attempt.digests.source = nearest.map(|source| {
             (source, cx.now.monotonic.plus_ms(cx.config.hedge_after_ms + members.allowance_ms([source])))
         });
     }
 
     pub(super) fn wants_digest(&self, view: View<'_>, node: NodeId) -> bool {
-        let is_from_another = |(source, _)| source != node && self.tally.awaits(source);
-        self.digests.source.is_some_and(is_from_another) && view.members.is_far(node)
+        let is_from_another = |(source, _)| source != node && self.attempt.tally.awaits(source);
+        self.attempt.digests.source.is_some_and(is_from_another) && view.members.is_far(node)
     }
 
     /// Counts the digests of records that have arrived, and fetches the others. Returns true like [`Self::on_response`].
     pub(super) fn match_digests(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> bool {
-        if self.digests.unmatched.is_empty() {
+        if self.attempt.digests.unmatched.is_empty() {
             return false;
         }
-        for digest in std::mem::take(&mut self.digests.unmatched) {
+        for digest in std::mem::take(&mut self.attempt.digests.unmatched) {
             let Digest { from, hash, validity, purge_epoch, .. } = digest;
-            if !self.tally.awaits(from) {
+            if !self.attempt.tally.awaits(from) {
                 continue;
             }
             let response = ReadResponse { held: Held::Digest(hash), hash: None, validity, purge_epoch };
-            if !self.answers.values().any(|answer| *answer == Some(hash)) {
-                self.digests.unmatched.push(digest);
+            if !self.attempt.answers.values().any(|answer| *answer == Some(hash)) {
+                self.attempt.digests.unmatched.push(digest);
             } else if self.on_response(cx, view, from, response) {
                 return true;
             }
         }
-        self.digests
+        self.attempt
+            .digests
             .source
-            .take_if(|(source, late_at)| !self.tally.awaits(*source) || cx.now.monotonic >= *late_at);
-        if self.digests.source.is_none() {
+            .take_if(|(source, late_at)| !self.attempt.tally.awaits(*source) || cx.now.monotonic >= *late_at);
+        if self.attempt.digests.source.is_none() {
             self.fetch(cx, view, op);
         }
         false
@@ -104,7 +105,7 @@ impl Get {
 
     /// Asks for each missing record once.
     fn fetch(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        let unmatched = &mut self.digests.unmatched;
+        let unmatched = &mut self.attempt.digests.unmatched;
         let mut fetched: Vec<_> =
             unmatched.iter().filter(|digest| digest.is_fetched).map(|digest| digest.hash).collect();
         let mut holders = Vec::new();

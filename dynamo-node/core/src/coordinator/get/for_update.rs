@@ -36,15 +36,18 @@ impl Get {
 
     /// Whether it missed its quorum for lack of memory. An update then has to wait, instead of running without the read.
     pub(in crate::coordinator) fn lacks_memory(&self) -> bool {
-        self.memory_refusals > 0 && self.tally.verdict() != Verdict::Reached
+        self.memory_refusals > 0 && self.attempt.tally.verdict() != Verdict::Reached
     }
 
     /// The merged responses, and the failure if there was no quorum.
     pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
-        let needed = self.tally.needed();
-        let reached = self.tally.reached();
-        let uncompared = self.uncompared;
+        let needed = self.attempt.tally.needed();
+        let reached = self.attempt.tally.reached();
+        let uncompared = self.attempt.uncompared;
         let failure = Failure::QuorumNotMet { needed, reached, uncompared };
-        (self.merged.zip(self.purge_epoch), (self.tally.verdict() != Verdict::Reached).then_some(failure))
+        (
+            self.attempt.merged.zip(self.attempt.purge_epoch),
+            (self.attempt.tally.verdict() != Verdict::Reached).then_some(failure),
+        )
     }
 }

@@ -2,7 +2,7 @@
 
 use dynamo_types::id::NodeId;
 
-use super::{Get, PLACEMENT_RETRY_MS, Step};
+use super::{Get, PLACEMENT_RETRY_MS, Phase, Step};
 use crate::context::Context;
 use crate::context::busy::Busy;
 use crate::view::View;
@@ -15,38 +15,43 @@ impl Get {
     pub(super) fn refuse_for_memory(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         let failure = Busy::Memory.failure(cx);
         self.memory_refusals = u8::MAX;
-        self.respond(cx, view, Err(failure));
+        self.respond(cx, view, Err(failure.into()));
         Step::Done
     }
 
     /// Schedules another read of this replica. Returns false if the get should be refused instead.
     pub(super) fn ask_again_later(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId) -> bool {
         // It may have no memory only because its first response is still on the way.
-        if self.resent.contains(&from) {
-            self.resent.retain(|&node| node != from);
+        if let Phase::Collecting(collection) = &mut self.phase
+            && collection.resent.contains(&from)
+        {
+            collection.resent.retain(|&node| node != from);
             return true;
         }
-        self.misplaced.insert(from);
-        self.retry_at.get_or_insert(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
+        self.attempt.misplaced.insert(from);
+        self.attempt.retry_at.get_or_insert(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
         // Only refusals that arrive after the record count toward the limit.
-        self.memory_refusals = if self.merged.is_some() { self.memory_refusals.saturating_add(1) } else { 1 };
+        self.memory_refusals =
+            if self.attempt.merged.is_some() { self.memory_refusals.saturating_add(1) } else { 1 };
         let may_answer = |&node: &NodeId| {
-            self.tally.awaits(node) && !self.misplaced.contains(&node) && view.members.is_responsive(node)
+            self.attempt.tally.awaits(node)
+                && !self.attempt.misplaced.contains(&node)
+                && view.members.is_responsive(node)
         };
         self.list.readers.iter().any(may_answer)
-            || (self.merged.is_some() && self.memory_refusals < REFUSALS_MAX)
+            || (self.attempt.merged.is_some() && self.memory_refusals < REFUSALS_MAX)
     }
 
     /// Lets the replicas that are asked again confirm a record instead of sending it. No local read can change the hash later.
     pub(super) fn offer_known_hash(&mut self, me: NodeId) {
         if self.memory_refusals > 0
-            && self.known.is_none()
+            && self.attempt.known.is_none()
             && !self.list.readers.contains(&me)
-            && !self.tally.awaits(me)
+            && !self.attempt.tally.awaits(me)
         {
-            let is_found = self.merged.as_ref().is_some_and(|merged| !merged.clock.is_empty());
-            if is_found && self.answers.len() == 1 {
-                self.known = self.answers.values().find_map(|hash| *hash);
+            let is_found = self.attempt.merged.as_ref().is_some_and(|merged| !merged.clock.is_empty());
+            if is_found && self.attempt.answers.len() == 1 {
+                self.attempt.known = self.attempt.answers.values().find_map(|hash| *hash);
             }
         }
     }

@@ -19,13 +19,13 @@ impl Get {
     /// Whether the merge contains every acknowledged write. Any N-W+1 intact owners other than the corrupt
     /// one include one of the W that stored it.
     fn has_all_writes(&self, view: View<'_>) -> bool {
-        self.intact_owners.len() > self.owners_without_a_write(view) || self.has_all_survivors(view)
+        self.attempt.intact_owners.len() > self.owners_without_a_write(view) || self.has_all_survivors(view)
     }
 
     /// Whether owners were declared lost, and all the others but the corrupt one are intact. No more can be read.
     fn has_all_survivors(&self, view: View<'_>) -> bool {
         let owners = &self.list.readers;
-        let intact = self.intact_owners.len();
+        let intact = self.attempt.intact_owners.len();
         let lost = owners.iter().filter(|&&owner| view.state().is_lost(owner)).count();
         self.is_for_repair && lost > 0 && intact > 0 && intact + lost + 1 >= owners.len()
     }
@@ -35,7 +35,7 @@ impl Get {
     fn has_all_hinted_writes(&self, view: View<'_>) -> bool {
         let counts =
             |owner: &&NodeId| !view.members.is_remote(**owner) || view.local_readers_of(&self.row).is_empty();
-        self.intact_owners.iter().filter(counts).count() > self.owners_without_a_write(view) + 1
+        self.attempt.intact_owners.iter().filter(counts).count() > self.owners_without_a_write(view) + 1
     }
 
     /// Whether the merge also restores this node's votes (rule P17). Any owner may be counting one, so all must have been read
@@ -43,7 +43,7 @@ impl Get {
     fn has_all_votes(&self, view: View<'_>, merged: &Record) -> bool {
         let state = view.state();
         let is_read = |owner: &NodeId| {
-            (self.answers.contains_key(owner) || self.unreadable.contains(owner))
+            (self.attempt.answers.contains_key(owner) || self.attempt.unreadable.contains(owner))
                 && view.version_of(*owner) >= self.list.epoch
         };
         let owners = || self.list.readers.iter().filter(|&&owner| !state.is_lost(owner));
@@ -51,7 +51,9 @@ impl Get {
             usize::from(state.factor_of(&self.list.readers)).max(self.list.readers.len()).div_ceil(2);
         self.is_for_repair
             && owners().all(is_read)
-            && (merged.votes.is_none() || self.intact_owners.len() >= needed || self.has_all_survivors(view))
+            && (merged.votes.is_none()
+                || self.attempt.intact_owners.len() >= needed
+                || self.has_all_survivors(view))
     }
 
     /// N-W: how many owners may lack an acknowledged write. W is the lower of the cluster's and the bucket's.
@@ -76,7 +78,7 @@ impl Get {
     /// Deletes a corrupt local row that no other owner has. It would reject every write, and block every transfer.
     fn drop_if_corrupt(&self, cx: &mut Context<'_>, view: View<'_>) {
         let me = cx.me.node;
-        let is_corrupt = self.unreadable.contains(&me);
+        let is_corrupt = self.attempt.unreadable.contains(&me);
         if !self.is_for_repair {
             if is_corrupt {
                 cx.corrupt_rows.push(self.row.clone());
@@ -84,12 +86,13 @@ impl Get {
             return;
         }
         // A peer's read error may be transient, so its row could still be a source.
-        let is_last = self.list.readers.iter().all(|owner| *owner == me || !self.unreadable.contains(owner))
-            && self.has_all_votes(view, &Record::default());
+        let is_last =
+            self.list.readers.iter().all(|owner| *owner == me || !self.attempt.unreadable.contains(owner))
+                && self.has_all_votes(view, &Record::default());
         if !is_last || !(is_corrupt || view.placed(&self.row).is_filling(me)) {
             return;
         }
-        if is_corrupt && self.intact_owners.len() <= self.owners_without_a_write(view) {
+        if is_corrupt && self.attempt.intact_owners.len() <= self.owners_without_a_write(view) {
             // The read error may be transient, so a possibly acknowledged write is given up only if it holds up a transfer.
             if view.placed(&self.row).next.is_none() {
                 return;
@@ -108,19 +111,19 @@ impl Get {
 
     /// Sends the merged record to the owners whose responses were stale (Dynamo §5).
     pub(super) fn repair(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else {
+        let Some(merged) = self.attempt.merged.take().filter(|merged| !merged.is_empty()) else {
             return self.drop_if_corrupt(cx, view);
         };
-        let purge_epoch = self.purge_epoch.unwrap_or_default();
+        let purge_epoch = self.attempt.purge_epoch.unwrap_or_default();
         // If all replicas agree, the merge has the same hash.
-        let first = self.answers.values().next().copied().flatten();
-        let is_agreed = first.is_some() && self.answers.values().all(|answer| *answer == first);
+        let first = self.attempt.answers.values().next().copied().flatten();
+        let is_agreed = first.is_some() && self.attempt.answers.values().all(|answer| *answer == first);
         let newest = if is_agreed { first } else { Some(merged.hash()) };
         let me = cx.me.node;
         for &owner in &self.list.readers {
-            let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest)
+            let is_stale = self.attempt.answers.get(&owner).is_some_and(|answer| *answer != newest)
                 && !self.may_be_in_flight(cx, view, &merged, owner);
-            let is_restorable = self.unreadable.contains(&owner) && self.has_all_writes(view);
+            let is_restorable = self.attempt.unreadable.contains(&owner) && self.has_all_writes(view);
             // This node may have dropped the partition during the read. A record stored now would never be
             // cleaned up, and would reappear if the partition returned.
             let is_dropped = owner == me && !view.is_holder(&self.row, me);

@@ -30,10 +30,10 @@ impl Get {
     /// A local read error is never treated as "not found" (invariant C4).
     pub(super) fn local_read_failed(&mut self, cx: &mut Context<'_>, failure: &StoreFailure) {
         if matches!(failure, StoreFailure::Corrupt(_)) {
-            self.unreadable.insert(cx.me.node);
+            self.attempt.unreadable.insert(cx.me.node);
         }
         self.log.failed(cx.now, cx.me.node, failure);
-        self.tally.discount(cx.me.node);
+        self.attempt.tally.discount(cx.me.node);
     }
 
     /// Handles a replica's response. One that is more than one purge epoch behind another comes from a
@@ -52,18 +52,18 @@ impl Get {
             self.answered(cx, view, from, &held, hash, validity);
             return false;
         }
-        let oldest_epoch = self.purge_epoch.unwrap_or(purge_epoch);
+        let oldest_epoch = self.attempt.purge_epoch.unwrap_or(purge_epoch);
         self.newest_epoch = self.newest_epoch.max(purge_epoch);
         if purge_epoch + 1 < self.newest_epoch {
             cx.counters.outdated_records += 1;
-            self.tally.discount(from);
-            self.uncompared += 1;
+            self.attempt.tally.discount(from);
+            self.attempt.uncompared += 1;
             let traced_read =
                 TracedRead { held: &held, validity, same: false, counts: false, is_outdated: true };
             self.log.answered(cx.now, view, from, &traced_read);
             return false;
         }
-        self.purge_epoch = Some(oldest_epoch.min(purge_epoch));
+        self.attempt.purge_epoch = Some(oldest_epoch.min(purge_epoch));
         self.answered(cx, view, from, &held, hash, validity);
         oldest_epoch + 1 < self.newest_epoch
     }
@@ -79,7 +79,7 @@ impl Get {
     ) {
         let hash = match held {
             Held::Record(record) => hash.or_else(|| Some(record.hash())),
-            Held::Same => self.known,
+            Held::Same => self.attempt.known,
             Held::Digest(hash) => Some(*hash),
             Held::Nothing | Held::Unreadable => None,
         };
@@ -89,29 +89,29 @@ impl Get {
         let is_readable = *held != Held::Unreadable;
         let counts = is_readable && self.may_count(is_found(held), validity);
         if is_readable {
-            self.answers.insert(from, hash);
+            self.attempt.answers.insert(from, hash);
         } else {
-            self.unreadable.insert(from);
+            self.attempt.unreadable.insert(from);
         }
         if is_readable && matches!(validity, ReadValidity::CaughtUp | ReadValidity::CatchingUp) {
-            self.intact_owners.insert(from);
+            self.attempt.intact_owners.insert(from);
         }
-        let same = is_readable && self.answers.get(&cx.me.node) == Some(&hash);
+        let same = is_readable && self.attempt.answers.get(&cx.me.node) == Some(&hash);
         let traced_read = TracedRead { held, validity, same, counts, is_outdated: false };
         self.log.answered(cx.now, view, from, &traced_read);
         if counts {
             // Rank the fastest remote replica even if R is 1.
-            let is_early = self.tally.reached() < self.tally.needed().max(2);
-            let is_fast = is_early && self.hedge_targets.is_empty() && from != cx.me.node;
+            let is_early = self.attempt.tally.reached() < self.attempt.tally.needed().max(2);
+            let is_fast = is_early && self.hedge.targets.is_empty() && from != cx.me.node;
             self.fast_replica = is_fast.then_some(from);
-            self.tally.count(from);
-            self.stopwatch.counted(cx, from, self.tally.verdict());
+            self.attempt.tally.count(from);
+            self.stopwatch.counted(cx, from, self.attempt.tally.verdict());
             return;
         }
-        self.tally.discount(from);
+        self.attempt.tally.discount(from);
         if is_readable {
             // A fallback's "not found" never counts, so it is not reported as catching up.
-            self.uncompared += u8::from(validity != ReadValidity::Fallback);
+            self.attempt.uncompared += u8::from(validity != ReadValidity::Fallback);
             cx.counters.uncompared_answers += 1;
         }
     }
@@ -128,8 +128,8 @@ impl Get {
     }
 
     fn merge(&mut self, record: &Arc<Record>) {
-        match &mut self.merged {
-            None => self.merged = Some(Arc::clone(record)),
+        match &mut self.attempt.merged {
+            None => self.attempt.merged = Some(Arc::clone(record)),
             Some(merged) if merged != record => {
                 Arc::make_mut(merged).merge(record);
             }

@@ -9,7 +9,7 @@ use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
 
 use super::POLL_MS;
-use super::route::is_active;
+use super::candidates::is_active;
 use crate::context::Context;
 use crate::interface::message::{Body, Turn};
 use crate::time::Instant;

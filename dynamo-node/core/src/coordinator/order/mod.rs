@@ -2,17 +2,17 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `route` | chooses a key's coordinator |
-//! | `puts` | takes a put there, and through both its rounds |
+//! | `candidates` | chooses a key's coordinator |
+//! | `puts` | takes a put through both its rounds |
 //! | `queue` | makes puts, updates and scripts take turns on a key |
 //! | `claim` | keeps two nodes from coordinating a partition at once |
 //!
 //! Every wait is bounded. After a timeout writes run concurrently, and merge by rules P5, P17 and P18.
 
+mod candidates;
 mod claim;
 mod puts;
 mod queue;
-mod route;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,12 +20,13 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::token::PartitionId;
 
+use self::candidates::has_majority;
+pub(super) use self::candidates::other_coordinators;
 use self::claim::{Grants, handover_ms};
 pub(super) use self::puts::row_of_put;
 use self::queue::{Kept, KeyQueue, Kind, Queued, Write};
-use self::route::has_majority;
-pub(super) use self::route::{Route, route};
 use super::deadline::left_ms;
+use super::dispatch::Holds;
 use super::update::Waiter;
 use super::{Coordinator, refuse};
 use crate::context::Context;
@@ -235,7 +236,8 @@ impl Coordinator {
                             Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
                         }
                     } else {
-                        self.start(cx, view, caller, *request, false, Some(row.clone()));
+                        let holds = Holds { is_limited: false, turn: Some(row.clone()) };
+                        self.coordinate(cx, view, caller, *request, holds);
                     }
                 }
                 Write::Update(mut waiter) => {

@@ -1,17 +1,16 @@
-//! Brings a put to its key's coordinator, and keeps the turn from its first round to the end of its second.
+//! Gives a put its key's turn, and keeps it from its first round to the end of its second.
 
 use dynamo_types::id::RequestId;
 use dynamo_types::wire::rpc::{Request, Stamping};
 
+use super::candidates::has_majority;
 use super::queue::{Kept, Kind, Write};
-use super::route::{Route, has_majority, route};
 use crate::context::{Caller, Context};
+use crate::coordinator::Coordinator;
 use crate::coordinator::deadline::deadline_of;
-use crate::coordinator::forward::{Forward, put_of};
-use crate::coordinator::operation::Operation;
+use crate::coordinator::dispatch::Holds;
+use crate::coordinator::forward::put_of;
 use crate::coordinator::put::Ending;
-use crate::coordinator::{Coordinator, Entry, refuse};
-use crate::interface::input::Intake;
 use crate::interface::message::{Body, Turn};
 use crate::record::row::Row;
 use crate::view::View;
@@ -28,36 +27,20 @@ pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, reque
 }
 
 impl Coordinator {
-    /// Forwards, starts or queues a put.
-    pub(in crate::coordinator) fn order_put(
+    /// Starts a put if its key is free, and queues it otherwise.
+    pub(in crate::coordinator) fn queue_put(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,
-        (row, request): (Row, Request),
-        intake: Intake,
+        row: Row,
+        request: Request,
+        is_limited: bool,
     ) {
-        // Load is shed where a put enters. Refusing it here would only move the partition to the next owner.
-        let is_limited = intake != Intake::Bulk && matches!(caller, Caller::Client(_));
-        if let Some(cause) = self.exhausted(cx, &request.verb) {
-            return refuse(cx, view, caller, cause);
-        }
-        let deadline = deadline_of(cx, &request);
-        match route(cx, view, caller, (&row, &request), intake) {
-            Route::Here => {}
-            Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),
-            Route::Forward(owners) => {
-                let op = cx.ids.operation();
-                let mut forward = Box::new(Forward::to_queue(cx, caller, &request, owners, deadline));
-                let step = forward.start(cx, view, op);
-                let entry = Entry { is_limited, ..Entry::new(op, Operation::Forward(forward)) };
-                return self.keep_new(cx, view, entry, step);
-            }
-        }
-        // A second round has the turn already, possibly on the previous coordinator.
-        if matches!(request.options.stamping, Stamping::Above(_)) || self.is_free(cx, view, &row, Kind::Put) {
-            self.start(cx, view, caller, request, is_limited, Some(row));
+        if self.is_free(cx, view, &row, Kind::Put) {
+            self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row) });
         } else {
+            let deadline = deadline_of(cx, &request);
             self.wait(cx, view, row, (Write::Put(caller, Box::new(request)), Kind::Put), deadline);
         }
     }

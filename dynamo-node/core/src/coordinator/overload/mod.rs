@@ -27,6 +27,7 @@ use super::update::value_bytes;
 use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::CallId;
+use crate::interface::effect::{Effect, EffectsMark, Reply};
 use crate::interface::input::Intake;
 use crate::interface::measure::Kind;
 use crate::interface::message::traffic_by_size;
@@ -124,15 +125,20 @@ impl Overload {
         None
     }
 
-    /// Releases the answered writes, refuses what has waited too long, and returns a request that may start.
-    pub(super) fn next(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<Applicant> {
-        while let Some((call, is_written)) = cx.answered.pop() {
-            if let Some((class, bytes)) = self.writes.remove(&call)
+    /// Releases the bytes of the writes that were answered since `mark`.
+    pub(super) fn release_answered(&mut self, cx: &Context<'_>, mark: EffectsMark) {
+        for effect in cx.effects.since(mark).iter().rev() {
+            if let Effect::Reply(call, Reply::Client(response)) = effect
+                && let Some((class, bytes)) = self.writes.remove(call)
                 && let Some(window) = self.limits.window(class)
             {
-                window.ended(cx, bytes, is_written);
+                window.ended(cx, bytes, response.result.is_ok());
             }
         }
+    }
+
+    /// Refuses what has waited too long, and returns a request that may start.
+    pub(super) fn next(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<Applicant> {
         while let Some(expired) = self.queue.pop(|head| head.expires() <= cx.now.monotonic) {
             let cause = self.limits.obstacle(cx, view, &expired).unwrap_or(Busy::Late);
             refuse(cx, view, Caller::Client(expired.call), cause);

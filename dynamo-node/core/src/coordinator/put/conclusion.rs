@@ -7,6 +7,7 @@ use dynamo_types::wire::rpc::{Answer, Stamping};
 use super::super::Step;
 use super::super::intake::bounds;
 use super::super::ranking::SecondRound;
+use super::super::timing::timed;
 use super::Put;
 use super::phase::{Ending, Phase, Replication, Response, Round};
 use crate::context::busy::Busy;
@@ -71,7 +72,7 @@ impl Put {
             Some(caller) => {
                 self.response = Response::Sent(ending);
                 self.stopwatch.answered(cx, &self.row, self.value_bytes, result.as_ref());
-                self.log.answer(cx, view, caller, result);
+                self.log.answer(cx, caller, timed(view.state().version, result, self.timing));
             }
             None => {}
         }

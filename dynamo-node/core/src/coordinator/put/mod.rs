@@ -17,6 +17,7 @@ use dynamo_types::token::PartitionId;
 use dynamo_types::wire::Feature;
 use dynamo_types::wire::client;
 use dynamo_types::wire::rpc::Stamping;
+use dynamo_types::wire::slowlog::Timing;
 use smallvec::SmallVec;
 
 pub(super) use self::phase::Ending;
@@ -24,7 +25,7 @@ use self::phase::{Phase, Replication, Response, Round};
 use super::intake::{RequestIdentity, bounds, check_length, write_of};
 use super::never_retried::NeverRetried;
 use super::ranking::FirstRound;
-use super::resend::ResendTimer;
+use super::resend::{Acknowledgements, ResendTimer};
 use super::settings::{Overrides, Settings};
 use super::spread::Spread;
 use super::stopwatch::Stopwatch;
@@ -67,6 +68,8 @@ pub(super) struct Put {
     deadline: Instant,
     /// The time by which the response judges whether a sibling has expired.
     reads_at: Timestamp,
+    /// Its timing up to the current event.
+    pub(super) timing: Option<Timing>,
 }
 
 /// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
@@ -151,6 +154,7 @@ impl Put {
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
             deadline,
             reads_at: reader.wall,
+            timing: None,
         })
     }
 
@@ -258,7 +262,14 @@ impl Put {
         (fresh, self.as_owner, absent)
     }
 
-    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
+    pub(super) fn on(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        event: Event,
+        acknowledgements: &Acknowledgements,
+    ) -> Step {
         match event {
             // Updates of a missing key have outlived their round, and stored nothing.
             Event::Applied(Outcome::Row(WriteResult { record: None, .. })) => return Step::Done,
@@ -299,7 +310,7 @@ impl Put {
                 self.retry_soon(cx, true);
             }
             Event::MetadataChanged => self.metadata_changed(cx, view, op),
-            Event::Timer => self.on_timer(cx, view, op),
+            Event::Timer => self.on_timer(cx, view, op, acknowledgements),
             _ => {}
         }
         self.conclude(cx, view)
@@ -448,7 +459,13 @@ impl Put {
         }
     }
 
-    fn on_timer(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn on_timer(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        acknowledgements: &Acknowledgements,
+    ) {
         let now = cx.now.monotonic;
         if let Some(replication) = self.phase.replication_mut()
             && replication.retry_at.take_if(|retry_at| now >= *retry_at).is_some()
@@ -462,7 +479,7 @@ impl Put {
             }
         }
         if self.response.is_due() && now < self.deadline {
-            self.resend_if_due(cx, view, op);
+            self.resend_if_due(cx, view, op, acknowledgements);
         }
         if now >= self.reroute_at {
             self.reroute(cx, view, op);
@@ -473,14 +490,20 @@ impl Put {
     }
 
     /// Merging a record twice changes nothing, so this is safe for an increment too.
-    fn resend_if_due(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn resend_if_due(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        acknowledgements: &Acknowledgements,
+    ) {
         let Some(replication) = self.phase.replication_mut() else { return };
         let timer = replication.resend;
         if cx.now.monotonic < timer.at {
             return;
         }
-        let missing =
-            self.spread.unresponsive().filter(|target| !timer.is_queued_at(cx, view, target.node)).collect();
+        let is_queued = |node| timer.is_queued_at(cx, view, node, acknowledgements.before(node, op));
+        let missing = self.spread.unresponsive().filter(|target| !is_queued(target.node)).collect();
         replication.resend = timer.doubled(cx.now.monotonic);
         self.send(cx, op, missing);
     }

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::update::{Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
@@ -15,7 +16,9 @@ use crate::context::Context;
 use crate::context::busy::Busy;
 use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
+use crate::coordinator::resend::Acknowledgements;
 use crate::coordinator::settings::Settings;
+use crate::coordinator::timing::with_merged_items;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::record::row::Row;
@@ -48,6 +51,8 @@ pub(in crate::coordinator) struct Converge {
     wake: Instant,
     /// The earliest deadline of any request.
     deadline: Instant,
+    /// Its timing up to the current event.
+    pub(in crate::coordinator) timing: Option<Timing>,
 }
 
 impl Converge {
@@ -73,6 +78,7 @@ impl Converge {
             entries: 0,
             wake: deadline,
             deadline,
+            timing: None,
         }
     }
 
@@ -115,12 +121,13 @@ impl Converge {
         view: View<'_>,
         op: OpId,
         event: Event,
+        acknowledgements: &Acknowledgements,
     ) -> (OpId, Step) {
         self.expire(cx, view);
         let is_starting = matches!(self.phase, Phase::Idle);
         let (op, step) = match event {
             Event::Submitted(waiter) if is_queue_full(cx, &self.queue) => {
-                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx));
+                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx), self.timing);
                 (op, Step::Wait(self.wake))
             }
             Event::Submitted(waiter) => {
@@ -132,7 +139,7 @@ impl Converge {
             // A tombstone collection came between the read and the write, so nothing was applied.
             Event::StoreFailed(StoreFailure::Outdated { .. }) if !self.is_applied => self.read(cx, view),
             _ if is_starting => self.read(cx, view),
-            event => self.advance(cx, view, op, event),
+            event => self.advance(cx, view, op, event, acknowledgements),
         };
         match step {
             Step::Wait(wake) => {
@@ -143,7 +150,14 @@ impl Converge {
         }
     }
 
-    fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, mut event: Event) -> (OpId, Step) {
+    fn advance(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        mut event: Event,
+        acknowledgements: &Acknowledgements,
+    ) -> (OpId, Step) {
         match std::mem::replace(&mut self.phase, Phase::Idle) {
             Phase::Idle => (op, Step::Done),
             Phase::Read(mut get) => {
@@ -163,7 +177,7 @@ impl Converge {
                     Event::Corrupt => _ = put.lose_copy(&self.row, cx.now.monotonic),
                     _ => {}
                 }
-                let step = put.on(cx, view, op, event);
+                let step = put.on(cx, view, op, event, acknowledgements);
                 (op, self.after_write(cx, view, put, step))
             }
         }
@@ -217,7 +231,7 @@ impl Converge {
             Some(failure) => self
                 .batch
                 .extract_if(.., |waiter| waiter.needs_read())
-                .for_each(|waiter| waiter.fail(cx, view, &self.row, failure)),
+                .for_each(|waiter| waiter.fail(cx, view, &self.row, failure, self.timing)),
         }
         let state = view.state();
         let bucket = self.row.bucket();
@@ -308,10 +322,10 @@ impl Converge {
     }
 
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        cx.timing.set_merged_items(self.entries / self.batch.len().max(1));
+        let timing = with_merged_items(self.timing, self.entries / self.batch.len().max(1));
         for mut waiter in self.batch.drain(..) {
             if let Some(evaluated) = waiter.applied.take() {
-                waiter.answer(cx, view, &self.row, evaluated);
+                waiter.answer(cx, view, &self.row, evaluated, timing);
             }
         }
     }
@@ -327,7 +341,7 @@ impl Converge {
     }
 
     fn fail(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: &Failure) -> Step {
-        self.batch.drain(..).for_each(|waiter| waiter.fail(cx, view, &self.row, failure));
+        self.batch.drain(..).for_each(|waiter| waiter.fail(cx, view, &self.row, failure, self.timing));
         self.phase = Phase::Idle;
         Step::Done
     }
@@ -343,7 +357,7 @@ impl Converge {
         late.extend(self.batch.extract_if(.., |waiter| waiter.deadline <= now));
         let needed = self.settings.quorums.for_list(view.state(), view.local_readers_of(&self.row)).w();
         let failure = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
-        late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure));
+        late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure, self.timing));
         let deadlines = self.batch.iter().chain(&self.queue).map(|waiter| waiter.deadline);
         self.deadline = deadlines.min().unwrap_or(Instant(u64::MAX));
     }

@@ -7,11 +7,13 @@ use std::collections::VecDeque;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Answer, Request, Response};
+use dynamo_types::wire::slowlog::Timing;
 
 use super::{convergent, unavailable, unknown, value_bytes};
 use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
+use crate::coordinator::timing::timed;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::interface::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
@@ -36,10 +38,12 @@ pub(in crate::coordinator) struct Delegate {
     began: Instant,
     wake: Instant,
     deadline: Instant,
+    /// Its timing up to the current event.
+    pub(in crate::coordinator) timing: Option<Timing>,
 }
 
 impl Delegate {
-    pub(super) fn new(
+    pub(in crate::coordinator) fn new(
         cx: &Context<'_>,
         view: View<'_>,
         caller: Caller,
@@ -62,6 +66,7 @@ impl Delegate {
             began: cx.now.monotonic,
             wake: deadline,
             deadline,
+            timing: None,
         }
     }
 
@@ -108,7 +113,7 @@ impl Delegate {
     }
 
     /// Tries the next owner, without a probe if it is known to be alive.
-    pub(super) fn try_next(
+    pub(in crate::coordinator) fn try_next(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -175,7 +180,7 @@ impl Delegate {
     }
 
     fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
-        cx.answer(self.caller, view.state().version, result);
+        cx.respond(self.caller, timed(view.state().version, result, self.timing));
         Step::Done
     }
 }

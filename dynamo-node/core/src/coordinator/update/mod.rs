@@ -29,16 +29,13 @@ use dynamo_types::level::Durability;
 use dynamo_types::wire::rpc::{Request, Verb};
 use dynamo_types::wire::update::Convergent;
 
-use super::deadline::{deadline_of, is_late};
-use super::duplicates::{Arrival, Duplicates};
-use super::forward::{Forward, put_of};
+use super::duplicates::Duplicates;
+use super::forward::put_of;
 use super::operation::Operation;
-use super::order::{Route, route};
-use super::{Coordinator, Entry, Event, Step, refuse, sites};
-use crate::context::busy::Busy;
+use super::{Coordinator, Entry, Event, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::interface::input::{Intake, key_of};
+use crate::interface::input::key_of;
 use crate::interface::message::traffic_by_size;
 use crate::record::row::Row;
 use crate::ring::phase::majority_of;
@@ -65,7 +62,7 @@ pub(super) struct Updates {
     pub(super) turns: BTreeMap<Row, OpId>,
     /// The requests in their queues.
     pub(super) waiting: usize,
-    duplicates: Duplicates,
+    pub(super) duplicates: Duplicates,
     /// When other nodes last responded to a forwarded request, and far ones to any.
     pub(super) responded: BTreeMap<NodeId, Instant>,
 }
@@ -73,6 +70,11 @@ pub(super) struct Updates {
 impl Updates {
     pub(super) fn turn_of(&self, row: &Row) -> Option<OpId> {
         self.turns.get(row).copied()
+    }
+
+    /// Whether a node can be sent an update without a probe.
+    pub(super) fn has_just_responded(&self, cx: &Context<'_>, node: NodeId) -> bool {
+        self.responded.get(&node).is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS)
     }
 
     /// Updates the id of the operation that holds a key's turn.
@@ -93,13 +95,17 @@ impl Updates {
     }
 }
 
-/// The row of a request that takes turns. A read that repairs a corrupt row does not.
+/// Whether a request is an update, or a get or put in a linearizable bucket.
+pub(super) fn runs_in_rounds(view: View<'_>, verb: &Verb) -> bool {
+    is_update(verb) || key_of(verb).is_some_and(|(bucket, _)| view.state().is_linearizable(bucket))
+}
+
+/// The row of a request that runs in rounds. A read that repairs a corrupt row does not.
 pub(super) fn row_of(view: View<'_>, caller: Caller, verb: &Verb) -> Option<Row> {
-    if caller == Caller::Internal {
+    if caller == Caller::Internal || !runs_in_rounds(view, verb) {
         return None;
     }
-    let (bucket, key) = key_of(verb)?;
-    (is_update(verb) || view.state().is_linearizable(bucket)).then(|| Row::new(bucket, key.clone()))
+    key_of(verb).map(|(bucket, key)| Row::new(bucket, key.clone()))
 }
 
 pub(super) fn is_update(verb: &Verb) -> bool {
@@ -135,7 +141,7 @@ pub(super) fn value_bytes(verb: &Verb) -> usize {
 }
 
 /// Whether a consensus round would need an owner behind a full link. A convergent update finds out when it writes.
-fn needs_full_link(view: View<'_>, row: &Row, verb: &Verb) -> bool {
+pub(super) fn needs_full_link(view: View<'_>, row: &Row, verb: &Verb) -> bool {
     if view.members.backlogs.is_empty() || convergent(view, verb).is_some() {
         return false;
     }
@@ -169,39 +175,15 @@ fn unknown(view: View<'_>) -> Failure {
 }
 
 impl Coordinator {
-    /// Queues a request here or forwards it.
-    pub(super) fn propose(
+    /// Validates a request, and adds it to a round of its key once it has the turn.
+    pub(super) fn queue_update(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,
-        (row, request): (Row, Request),
-        intake: Intake,
+        row: Row,
+        request: Request,
     ) {
-        if matches!(caller, Caller::Node(_, op) if self.updates.duplicates.record(cx, op) != Arrival::First) {
-            return;
-        }
-        if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
-            return refuse(cx, view, caller, Busy::Requests);
-        }
-        if is_late(&request) {
-            return refuse(cx, view, caller, Busy::Late);
-        }
-        if matches!(caller, Caller::Client(_))
-            && convergent(view, &request.verb).is_none()
-            && let Some(failure) = sites::unresponsive_site(cx, view, &row)
-        {
-            cx.final_for = sites::unreachable_site(cx, view, &row).map(|_| caller);
-            return cx.answer(caller, view.state().version, Err(failure));
-        }
-        match route(cx, view, caller, (&row, &request), intake) {
-            Route::Here if needs_full_link(view, &row, &request.verb) => {
-                return refuse(cx, view, caller, Busy::Link);
-            }
-            Route::Here => {}
-            Route::Forward(owners) => return self.forward_to(cx, view, caller, (row, request), owners),
-            Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),
-        }
         match Waiter::new(cx, view, caller, &row, request) {
             Ok(waiter) => self.order_update(cx, view, row, waiter),
             Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
@@ -242,9 +224,7 @@ impl Coordinator {
         } else {
             Operation::Propose(Box::new(Proposer::new(op, row, waiters)))
         };
-        let mut entry = Entry::new(op, operation);
-        entry.rounds.begin(cx);
-        self.operations.insert(op.number(), entry);
+        self.operations.insert(op.number(), Entry::new(cx, op, operation, cx.effects.mark()));
         self.deliver(cx, view, op, Event::Timer);
     }
 
@@ -257,31 +237,10 @@ impl Coordinator {
             _ => return,
         };
         if let Some((put, wake)) = write {
-            self.keep(cx, view, Entry::new(entry.op, Operation::Put(put)), Step::Wait(wake));
+            let rest = Entry::new(cx, entry.op, Operation::Put(put), cx.effects.mark());
+            self.keep(cx, view, rest, Step::Wait(wake));
         }
         self.order.changed.push(row.clone());
         self.begin_turn(cx, view, row, waiters);
-    }
-
-    fn forward_to(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        caller: Caller,
-        (row, request): (Row, Request),
-        owners: Vec<NodeId>,
-    ) {
-        let op = cx.ids.operation();
-        let deadline = deadline_of(cx, &request);
-        let (step, operation) = if is_update(&request.verb) && !flaw!(cx.config, resends_after_silence) {
-            let responded = owners.first().and_then(|first| self.updates.responded.get(first));
-            let is_alive = responded.is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS);
-            let mut delegate = Box::new(Delegate::new(cx, view, caller, row, request, owners, deadline));
-            (delegate.try_next(cx, view, op, is_alive), Operation::Delegate(delegate))
-        } else {
-            let mut forward = Box::new(Forward::new(cx, caller, &request, owners, deadline));
-            (forward.start(cx, view, op), Operation::Forward(forward))
-        };
-        self.keep(cx, view, Entry::new(op, operation), step);
     }
 }

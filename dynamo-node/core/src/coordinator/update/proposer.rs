@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
+use dynamo_types::wire::slowlog::Timing;
 
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
@@ -68,6 +69,8 @@ pub(in crate::coordinator) struct Proposer {
     preemptions: u32,
     stalls: u32,
     phase_us: u64,
+    /// Its timing up to the current event.
+    pub(in crate::coordinator) timing: Option<Timing>,
 }
 
 impl Proposer {
@@ -89,6 +92,7 @@ impl Proposer {
             preemptions: 0,
             stalls: 0,
             phase_us: PHASE_US_MIN,
+            timing: None,
         }
     }
 
@@ -125,7 +129,7 @@ impl Proposer {
         match (event, std::mem::take(&mut self.state)) {
             (Event::Submitted(waiter), state) if is_queue_full(cx, &self.queue) => {
                 self.state = state;
-                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx));
+                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx), self.timing);
             }
             (Event::Submitted(mut waiter), state) => {
                 waiter.was_queued = self.waiting() > 0;
@@ -409,7 +413,7 @@ impl Proposer {
             if evaluated.writes && waiter.is_swap() {
                 winners.push((waiter, evaluated));
             } else {
-                waiter.answer(cx, view, &self.row, evaluated);
+                waiter.answer(cx, view, &self.row, evaluated, self.timing);
             }
         }
         self.release(cx, view);
@@ -425,7 +429,9 @@ impl Proposer {
     }
 
     fn release(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.held.drain(..).for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated));
+        self.held
+            .drain(..)
+            .for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated, self.timing));
         self.held_until = Instant(u64::MAX);
     }
 
@@ -477,7 +483,7 @@ impl Proposer {
     ) {
         self.batch
             .extract_if(.., |waiter| is_failed(waiter))
-            .for_each(|waiter| waiter.fail(cx, view, &self.row, failure));
+            .for_each(|waiter| waiter.fail(cx, view, &self.row, failure, self.timing));
     }
 
     fn expire(&mut self, cx: &mut Context<'_>, view: View<'_>) {

@@ -5,6 +5,7 @@ use dynamo_types::id::RequestId;
 use dynamo_types::wire::client::Get;
 use dynamo_types::wire::conditional::RoundEvent;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::trace::Traced;
 use dynamo_types::wire::update::{Operation, Update};
 
@@ -13,6 +14,7 @@ use crate::context::{Caller, Context};
 use crate::coordinator::intake::{RequestIdentity, check_length, write_of};
 use crate::coordinator::settings::{Overrides, Settings};
 use crate::coordinator::stopwatch::Stopwatch;
+use crate::coordinator::timing::timed;
 use crate::interface::measure::{Decision, Kind, Measure};
 use crate::record::row::Row;
 use crate::record::update::{self, Environment};
@@ -197,12 +199,26 @@ impl Waiter {
         (self.caller, failure)
     }
 
-    pub(super) fn fail(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, failure: &Failure) {
+    pub(super) fn fail(
+        self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: &Row,
+        failure: &Failure,
+        timing: Option<Timing>,
+    ) {
         let result = Err(self.ending(failure).1);
-        self.answer(cx, view, row, Evaluated { result, writes: false });
+        self.answer(cx, view, row, Evaluated { result, writes: false }, timing);
     }
 
-    pub(super) fn answer(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, evaluated: Evaluated) {
+    pub(super) fn answer(
+        self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: &Row,
+        evaluated: Evaluated,
+        timing: Option<Timing>,
+    ) {
         if self.caller == Caller::Internal {
             return;
         }
@@ -213,7 +229,7 @@ impl Waiter {
             Some(events) => Ok(trace::answer(cx, view, row, (&self.task, needed), events, evaluated.result)),
             None => evaluated.result,
         };
-        cx.answer(self.caller, view.state().version, result);
+        cx.respond(self.caller, timed(view.state().version, result, timing));
     }
 
     fn measure(&self, cx: &mut Context<'_>, row: &Row, evaluated: &Evaluated) {

@@ -16,47 +16,39 @@ use crate::record::row::Row;
 use crate::ring::phase::majority_of;
 use crate::view::View;
 
-/// Where a request runs.
-pub(in crate::coordinator) enum Route {
-    Here,
-    /// On the first of these that responds.
-    Forward(Vec<NodeId>),
-    /// The node that forwarded it should try the next owner.
-    Refuse(Failure),
-}
-
-/// A request is forwarded one hop at most.
-pub(in crate::coordinator) fn route(
+/// The nodes to try for a request that takes turns; `None`: this node coordinates it. After a failure, the node that
+/// forwarded the request tries the next owner.
+pub(in crate::coordinator) fn other_coordinators(
     cx: &Context<'_>,
     view: View<'_>,
     caller: Caller,
-    (row, request): (&Row, &Request),
+    row: &Row,
+    request: &Request,
     intake: Intake,
-) -> Route {
+) -> Result<Option<Vec<NodeId>>, Failure> {
     let me = cx.me.node;
     let state = view.state();
     let verb = &request.verb;
     match caller {
         Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
-            let nodes = candidates(view, (row, verb), intake == Intake::Relayed);
-            if nodes.first().is_some_and(|&first| first != me) { Route::Forward(nodes) } else { Route::Here }
+            let nodes = candidates(view, row, verb, intake == Intake::Relayed);
+            Ok(nodes.first().is_some_and(|&first| first != me).then_some(nodes))
         }
         Caller::Node(from, _) if from != me && is_abandoned(cx, request) => {
             // Only the first owner refuses, so that writes go on if the sender's clock is wrong.
-            match candidates(view, (row, verb), false).as_slice() {
-                [first, _, ..] if *first == me => Route::Refuse(Failure::StoreFailed {
-                    node: cx.name(),
-                    reason: "it is stalled".to_owned(),
-                }),
-                _ => Route::Here,
+            match candidates(view, row, verb, false).as_slice() {
+                [first, _, ..] if *first == me => {
+                    Err(Failure::StoreFailed { node: cx.name(), reason: "it is stalled".to_owned() })
+                }
+                _ => Ok(None),
             }
         }
-        _ => Route::Here,
+        _ => Ok(None),
     }
 }
 
 /// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
-fn candidates(view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Vec<NodeId> {
+fn candidates(view: View<'_>, row: &Row, verb: &Verb, gives_way: bool) -> Vec<NodeId> {
     let members = view.members;
     let readers = view.local_readers_of(row);
     let convergent = convergent(view, verb);
