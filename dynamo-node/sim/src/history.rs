@@ -110,8 +110,6 @@ pub struct Listing {
     pub bucket: BucketId,
     /// The normalised R.
     pub r: u8,
-    /// Whether all nodes send versions. A stale node of an older release may list a deleted key.
-    pub has_versions: bool,
     /// Empty until the listing succeeds.
     pub keys: BTreeSet<Key>,
 }

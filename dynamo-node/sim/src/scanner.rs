@@ -60,7 +60,7 @@ impl Scanner {
         let scan = self.current.get_or_insert_with(|| begin(world, history)).scan.clone();
         let id = RequestId(world.rng.draw_u128());
         // A page of records must have the same keys, so a listing mixes both kinds.
-        let wants_records = !world.setup.predates_consensus() && id.0.is_multiple_of(2);
+        let wants_records = id.0.is_multiple_of(2);
         let verb = if wants_records { Verb::Records(with_records(&scan)) } else { Verb::Scan(scan) };
         let request = Request::new(id, EPOCH_MS + world.now_us / 1_000, TIMEOUT_MS, verb);
         let machine = if world.setup.has_local_quorums() {
@@ -121,13 +121,7 @@ fn begin(world: &mut World, history: &mut History) -> Progress {
     scan.r = world.rng.pick(&[None, None, None, None, Some(1), Some(quorum.n())]);
     let number = history.listings.len();
     history.events.push((world.now_us, ClientEvent::ListingBegan(number)));
-    history.listings.push(Listing {
-        at_us: world.now_us,
-        bucket: scan.bucket,
-        r: 0,
-        has_versions: !world.setup.predates_consensus(),
-        keys: BTreeSet::new(),
-    });
+    history.listings.push(Listing { at_us: world.now_us, bucket: scan.bucket, r: 0, keys: BTreeSet::new() });
     Progress { number, scan, oldest_version: world.oldest_version(), keys: BTreeSet::new(), failures: 0 }
 }
 

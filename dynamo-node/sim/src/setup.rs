@@ -13,7 +13,6 @@ use dynamo_types::level::Durability;
 use dynamo_types::map::{Bucket, ConflictPolicy};
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::Partitions;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::settings::BucketConfig;
 
@@ -39,9 +38,6 @@ pub(crate) const LARGE: usize = 30;
 
 /// The linearizable bucket of a cluster that starts with one.
 pub const LINEARIZABLE: BucketId = BucketId(0x11ea);
-
-/// Its name, also where it is created after an upgrade.
-pub(crate) const LINEARIZABLE_NAME: &str = "linearizable";
 
 /// The configuration of a simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,13 +82,13 @@ pub struct Setup {
     pub protocol: Protocol,
     /// Whether nodes must discover their peers' addresses.
     pub learns_addresses: bool,
-    /// Whether clients send updates. The cluster then has a linearizable bucket, if its protocol allows one.
+    /// Whether clients send updates. The cluster then has a linearizable bucket.
     pub has_updates: bool,
     /// Whether connections are ordered, reliable streams, which delay a message instead of losing it.
     pub has_streams: bool,
     /// What administrators change in buckets that are in use.
     pub tuning: Option<Tuning>,
-    /// A last-writer-wins bucket that starts with local conditions, if the protocol allows them.
+    /// A last-writer-wins bucket that starts with local conditions.
     pub local_conditions: Option<BucketId>,
 }
 
@@ -208,14 +204,9 @@ impl Setup {
         self.replication_factors.iter().copied().fold(self.quorum.n(), u8::min)
     }
 
-    /// Whether some nodes run an older release.
+    /// Whether some nodes run the former release.
     pub(crate) fn mixes_releases(&self) -> bool {
         self.protocol < Protocol::NEWEST
-    }
-
-    /// Whether that release is older than 0.3.
-    pub(crate) fn predates_consensus(&self) -> bool {
-        !self.protocol.supports(Feature::Consensus)
     }
 
     /// Whether administrators change the replication factor.
@@ -291,11 +282,9 @@ impl Setup {
         let tuned = self.tuning.map(|_| (TUNED, Bucket { name: name("tuned"), ..siblings.clone() }));
         let mut buckets: BTreeMap<_, _> =
             [(SIBLINGS, siblings), (LWW, lww)].into_iter().chain(tuned).collect();
-        let has_linearizable = self.has_updates && !self.predates_consensus();
-        if has_linearizable {
+        if self.has_updates {
             let conflict_policy = rng.pick(&[ConflictPolicy::Siblings, ConflictPolicy::Lww]);
-            buckets
-                .insert(LINEARIZABLE, Bucket { conflict_policy, ..Bucket::plain(name(LINEARIZABLE_NAME)) });
+            buckets.insert(LINEARIZABLE, Bucket { conflict_policy, ..Bucket::plain(name("linearizable")) });
         }
         let member = |me: &NodeIdentity| Member {
             name: me.name.clone(),
@@ -318,14 +307,16 @@ impl Setup {
             buckets: buckets.into_iter().collect(),
         };
         let mut state = ClusterState { protocol: self.protocol, local_quorums, ..state.into() };
-        if has_linearizable && let Some(mut bucket) = state.bucket_config(LINEARIZABLE) {
+        if self.has_updates
+            && let Some(mut bucket) = state.bucket_config(LINEARIZABLE)
+        {
             bucket.linearizable = true;
             state.set_bucket(LINEARIZABLE, bucket);
         }
         if let Some(id) = self.local_conditions {
             let mut bucket = state.bucket_config(id).unwrap_or_else(|| BucketConfig::new(name("local")));
             bucket.conflict_policy = ConflictPolicy::Lww;
-            bucket.local_conditions = self.protocol.supports(Feature::SiteFailover);
+            bucket.local_conditions = true;
             state.set_bucket(id, bucket);
         }
         ClusterMetadata { state, secret: Secret(rng.draw_seed()) }

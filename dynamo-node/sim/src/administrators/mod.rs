@@ -16,7 +16,6 @@ use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Input;
 use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, Name, OperationId, PlanId};
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::admin::{BucketExpects, Commit};
 use dynamo_types::wire::balance::Reassignment;
 use dynamo_types::wire::control::{Command, Query, Report};
@@ -423,7 +422,7 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
         (None, 14..17) if has_staged => queue.extend([plan, commit]),
         // Commit without planning again, so the plan is usually stale.
         (_, 17) => queue.push_back(commit),
-        (None, 0..3) if world.current_state().protocol.supports(Feature::Reassignments) => {
+        (None, 0..3) => {
             queue.extend(rebalance::draw(world, &[]).map(AdminAction::Rebalance));
             queue.extend([plan, commit]);
         }

@@ -2,7 +2,6 @@
 
 use dynamo_types::id::Name;
 use dynamo_types::map::ConflictPolicy;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::AdminAction;
@@ -21,7 +20,6 @@ pub enum Tuning {
 pub(super) fn choose_next(world: &mut World) -> Option<AdminAction> {
     let state = world.current_state();
     if let Some(bucket) = state.bucket_config(LOCAL)
-        && state.protocol.supports(Feature::SiteFailover)
         && world.rng.chance(300)
     {
         let mut patch = Box::<BucketConfigPatch>::default();

@@ -67,7 +67,7 @@ impl KeyHistory {
         Self { key, bucket, usage, entries: Vec::new(), reservation: None }
     }
 
-    /// `None` until an upgraded cluster has created the bucket.
+    /// `None` if the cluster has no linearizable bucket.
     pub(super) fn bucket_id(&self, world: &World) -> Option<BucketId> {
         match self.bucket {
             BucketKind::Linearizable => world.linearizable_bucket(),

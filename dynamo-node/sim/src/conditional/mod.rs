@@ -129,7 +129,7 @@ impl Clients {
         let verb = history.begin(world, history.bucket_id(world)?, form, action);
         let mut request =
             Request::new(RequestId(world.rng.draw_u128()), skewed_time(world, machine), 0, verb);
-        // Clients before protocol 3 send no options.
+        // A put may also leave its stamp to the coordinator.
         if form == Form::Plain && (history.bucket != BucketKind::Linearizable || world.rng.chance(500)) {
             request.options.stamping = Stamping::At(request.sent_ms * 1_000);
         }

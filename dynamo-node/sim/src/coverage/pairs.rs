@@ -7,6 +7,7 @@ use clap::ValueEnum;
 use dynamo_core::config::Config;
 use dynamo_core::metadata::Status;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::Protocol;
 
 use crate::fault::Class;
 use crate::setup::{LARGE, TUNED};
@@ -25,9 +26,7 @@ pub(crate) enum Feature {
     BucketQuorums,
     ChangedPolicy,
     Purging,
-    EarlyRelease,
-    Release4,
-    Release5,
+    FormerRelease,
     Join,
     Leave,
     Removal,
@@ -45,13 +44,11 @@ pub(crate) enum Feature {
 
 impl Feature {
     /// The features that do not depend on clients, and whether each is in use now.
-    pub(crate) fn of_cluster(world: &World) -> [(Self, bool); 20] {
+    pub(crate) fn of_cluster(world: &World) -> [(Self, bool); 18] {
         let setup = &world.setup;
         let state = world.current_state();
         let has = |status| state.members.values().any(|member| member.status == status);
-        let running = world.machines.iter().filter(|machine| machine.is_running());
-        let oldest =
-            running.map(|machine| machine.me.program.speaks).min().unwrap_or(state.protocol).number();
+        let mut running = world.machines.iter().filter(|machine| machine.is_running());
         let transition = state.transition.as_ref();
         let mut moves = transition.into_iter().flat_map(|transition| &transition.moves);
         let resizes =
@@ -70,9 +67,7 @@ impl Feature {
                 state.buckets.get(&TUNED).is_some_and(|bucket| bucket.conflict_policy == ConflictPolicy::Lww),
             ),
             (Self::Purging, setup.config.reap_after_ms < Config::default().reap_after_ms),
-            (Self::EarlyRelease, oldest < 4),
-            (Self::Release4, oldest == 4),
-            (Self::Release5, oldest == 5),
+            (Self::FormerRelease, running.any(|machine| machine.me.program.speaks < Protocol::NEWEST)),
             (Self::Join, has(Status::Joining)),
             (Self::Leave, has(Status::Leaving)),
             (Self::Removal, has(Status::Lost)),

@@ -1,6 +1,6 @@
 //! The faults and workloads that expose each mutant.
 
-use dynamo_types::wire::Protocol;
+use dynamo_types::quorum::Quorum;
 
 use super::Mutant;
 use crate::administrators::AdminWorkload;
@@ -78,10 +78,10 @@ impl Mutant {
             | Self::GossipsWithoutPause
             | Self::RestampsDuplicates
             | Self::StatusGrowsOld => options.is_thorough = true,
-            // Later protocols change a TTL by an update, and their one coordinator rarely lacks the highest stamp.
+            // With R+W>N a TTL is changed by an update, and the key's one coordinator rarely lacks the highest stamp.
             Self::HidesHigherStamp | Self::TtlChangeIsAWrite => {
                 options.is_thorough = true;
-                options.setup.protocol = Protocol::numbered(3);
+                options.setup.quorum = Quorum::new(3, 1, 2).expect("no more than N");
             }
             Self::ScansOneReplica | Self::ScanOmitsTombstones => {
                 options.is_thorough = true;

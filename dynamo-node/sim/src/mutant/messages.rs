@@ -30,7 +30,7 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
                 .retain(|entry| entry.record.as_ref().is_none_or(|record| record.is_visible(Timestamp(0))));
         }
         (Mutant::HidesHigherStamp, Body::Stored { outranked_by, .. }) => *outranked_by = None,
-        (Mutant::LeftUnsaid, body @ Body::EvictionNotice { .. }) => *body = Body::Ping,
+        (Mutant::LeftUnsaid, body @ Body::EvictionNotice { .. }) => *body = Body::Pong,
         (Mutant::HidesSlowDisk, Body::ProbeReply(reply)) => reply.disk_ms = 0,
         (Mutant::AbsenceAlwaysCounts, Body::ReadReply { validity, .. }) => *validity = ReadValidity::CaughtUp,
         (Mutant::DifferencesHidden, Body::AntiEntropy(AntiEntropyMessage::RootsReply { partitions, .. })) => {

@@ -183,11 +183,8 @@ impl Options {
     }
 
     fn draw_release(&mut self, rng: &mut Rng) {
-        // Users upgrade mostly from the latest releases.
-        let older =
-            rng.pick(if self.setup.has_local_quorums() { &[5, 6] } else { &[1, 2, 3, 4, 5, 5, 6, 6] });
         if rng.chance(350) {
-            self.setup.protocol = Protocol::numbered(older);
+            self.setup.protocol = Protocol::OLDEST_LIVE;
         }
     }
 

@@ -13,14 +13,11 @@ use super::{PURGE_AFTER_MAX_MS, Run};
 use crate::check::conditional::{Limits, check};
 use crate::check::linearizable::{Action, Outcome};
 use crate::check::{Check, Violation};
-use crate::conditional::BucketKind;
 use crate::coverage::Coverage;
 use crate::disk_checks::unpurged;
 use crate::event::Alarm;
 use crate::fault::{Class, Fault, Scheduled};
 use crate::machine::name;
-use crate::setup::LINEARIZABLE_NAME;
-use crate::world::exemptions::upgrades;
 
 /// How often an update is sent before its key counts as unavailable, and how long each attempt may take.
 pub(super) const PROBES_MAX: usize = 3;
@@ -114,33 +111,23 @@ impl Run {
         }
     }
 
-    /// Takes the next step of a rolling upgrade, and then creates the linearizable bucket if there is none.
+    /// Takes the next step of a rolling upgrade.
     pub(super) fn upgrade(&mut self) {
         let world = &mut self.world;
-        if world.linearizable_bucket().is_some() && world.current_state().protocol == Protocol::NEWEST {
-            return world.coverage.add(
-                "linearizable bucket created after an upgrade",
-                world.setup.predates_consensus().into(),
-            );
+        if world.current_state().protocol == Protocol::NEWEST {
+            return;
         }
         world.is_upgraded = true;
         let author = Author { name: "admin-of-upgrades".to_owned(), serial: "98".to_owned() };
         let member = crate::commands::any_member(world);
-        if world.upgrade_next() {
-            // One node at a time.
-        } else if world.current_state().protocol < Protocol::NEWEST {
+        if !world.upgrade_next() {
             world.ask(member, |call| Input::Command(call, author, Command::FinishUpgrade(Protocol::NEWEST)));
-        } else {
-            world.ask(member, |call| Input::Command(call, author, make_linearizable(LINEARIZABLE_NAME)));
         }
         world.alarm(300_000, Alarm::Upgrade);
     }
 
     /// Updates every key through a member that is not in `away`. `None` writes a new value.
     pub(super) fn update_all(&mut self, action: Option<Action>, away: &[usize]) -> Result<(), Violation> {
-        if !self.world.current_state().has_consensus() {
-            return Ok(());
-        }
         for key in 0..self.conditional.keys.len() {
             let Some(row) = self.conditional.keys.get(key).and_then(|key| key.row(&self.world)) else {
                 continue;
@@ -189,9 +176,7 @@ impl Run {
 
     /// Every key was deleted, and purging has ended: no row may be left, not even a promise.
     pub(super) fn check_purged(&mut self) {
-        if self.options.setup.config.reap_after_ms > PURGE_AFTER_MAX_MS
-            || !self.world.current_state().has_consensus()
-        {
+        if self.options.setup.config.reap_after_ms > PURGE_AFTER_MAX_MS {
             return;
         }
         let conditional = self.conditional.keys.iter().filter_map(|key| key.row(&self.world));
@@ -210,13 +195,7 @@ impl Run {
                 void_us: world.void_us(&row),
                 losses: world.losses_of(&row),
                 skew: world.skew(),
-                plain_void_us: if upgrades::orders_by_clocks_alone(&world.setup)
-                    && key.bucket == BucketKind::Lww
-                {
-                    0
-                } else {
-                    world.beyond_repair_us(&row)
-                },
+                plain_void_us: world.beyond_repair_us(&row),
                 clock_changes_us: &world.clock_errors.changes_us,
                 is_truncated: world.may_forget_replaced_writes(&row),
             };

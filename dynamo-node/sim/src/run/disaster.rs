@@ -13,7 +13,6 @@ use crate::event::Alarm;
 use crate::fault::corrupt;
 use crate::world::World;
 use crate::world::exemptions::moving_nodes::{has_write_quorum, staying};
-use crate::world::exemptions::upgrades;
 
 impl Run {
     /// Destroys a member if enough others remain. A later call revives it once it has been declared lost.
@@ -124,7 +123,7 @@ impl Run {
 /// Wipes, restores or corrupts the disk of a member that survives a disaster.
 fn damage(world: &mut World, machine: usize, may_restore: bool) {
     let way = world.rng.below(3);
-    if way == 0 || !upgrades::advice_knows_wiped_voters(world.current_state()) {
+    if way == 0 {
         world.coverage.count("disk corrupted in a disaster");
         return corrupt(world, machine);
     }

@@ -7,8 +7,8 @@ use dynamo_core::interface::input::Input;
 use dynamo_types::id::RequestId;
 use dynamo_types::key::Key;
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::Keys;
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
+use dynamo_types::wire::scan::Scan;
 
 use super::{Run, owners};
 use crate::check::Violation;
@@ -35,25 +35,27 @@ impl Run {
         Ok(None)
     }
 
-    /// Lists the key's partition on one owner, one key per page. `None` if a request fails.
+    /// Lists the key's partition through one owner, one key per page. `None` if a request fails.
     fn listed(&mut self, owner: usize, test_key: &TestKey) -> Result<Option<BTreeSet<Key>>, Violation> {
-        let partition = self.world.current_state().partitions.of(Token::of(test_key.bucket, &test_key.key));
+        let partitions = self.world.current_state().partitions;
+        let partition = partitions.of(Token::of(test_key.bucket, &test_key.key));
+        let mut scan = Scan::new(test_key.bucket);
+        scan.first = partitions.first_token(partition);
+        scan.last = partitions.last_token(partition);
+        scan.limit = 1;
         let mut listed = BTreeSet::new();
-        let mut after = None;
         loop {
-            let verb = Verb::Keys(Keys { bucket: test_key.bucket, partition, after, limit: 1 });
+            let verb = Verb::Scan(scan.clone());
             let id = RequestId(self.world.rng.draw_u128());
             let request = Request::new(id, EPOCH_MS + self.world.now_us / 1_000, TIMEOUT_MS, verb);
             let reply =
                 self.call(owner, u64::from(TIMEOUT_MS) * 1_000, |call| Input::Client(call, request))?;
-            let Some(Reply::Client(Response { result: Ok(Answer::Keys(page)), .. })) = reply else {
+            let Some(Reply::Client(Response { result: Ok(Answer::Scanned(page)), .. })) = reply else {
                 return Ok(None);
             };
             listed.extend(page.keys);
-            after = page.next;
-            if after.is_none() {
-                return Ok(Some(listed));
-            }
+            let Some(next) = page.next else { return Ok(Some(listed)) };
+            scan.first = next;
         }
     }
 }

@@ -42,7 +42,6 @@ use crate::scanner::Scanner;
 use crate::trace::Trace;
 use crate::typed::Command;
 use crate::workload::Workload;
-use crate::world::exemptions::upgrades;
 use crate::world::{StepResult, World};
 
 /// How many times the disks are polled before convergence fails.
@@ -247,7 +246,7 @@ impl Run {
         self.workload.wake_all(&mut self.world);
         let setup = &self.options.setup;
         let has_majorities = !setup.changes_replicas() || setup.has_majority_quorums();
-        if self.options.is_thorough && !upgrades::orders_by_clocks_alone(setup) && has_majorities {
+        if self.options.is_thorough && has_majorities {
             self.commands.start(&mut self.world, if self.options.client_workload.races { 6 } else { 2 });
         }
         if self.options.is_thorough {
@@ -522,7 +521,7 @@ impl Run {
                 self.violations.push(violation);
                 continue;
             }
-            // These clients predate protocol 3. After the clocks stepped back, only a context makes their write win (rule P5).
+            // These clients leave their stamps to the coordinator. After the clocks stepped back, only a context makes their write win (rule P5).
             let is_lww = self
                 .workload
                 .history

@@ -30,9 +30,6 @@ impl Run {
     }
 
     pub(super) fn typed_burst(&mut self) {
-        if !self.world.current_state().has_consensus() {
-            return;
-        }
         let Some(profile) = &self.options.typed else { return };
         let turn = usize::try_from(self.world.now_us / 1_000 / profile.turn_ms).unwrap_or(0);
         if let Some(key) = self.typed.key_of(&self.world, profile, turn % profile.kinds.len()) {
@@ -55,7 +52,7 @@ impl Run {
 
     /// Checks that a convergent update succeeds through a member that is not in `away`.
     pub(super) fn increment_without(&mut self, away: &[usize]) -> Result<(), Violation> {
-        if self.options.typed.is_none() || !self.world.current_state().has_consensus() {
+        if self.options.typed.is_none() {
             return Ok(());
         }
         let members: Vec<usize> =

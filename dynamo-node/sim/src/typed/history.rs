@@ -119,9 +119,8 @@ pub(crate) struct Entry {
     pub(crate) response: Response,
     /// Whether it began after the replicas had converged.
     pub(crate) is_final: bool,
-    /// Whether its coordinator may have had metadata with local conditions, or from before release 0.6.
+    /// Whether its coordinator may have had metadata with local conditions.
     pub(crate) may_be_local: bool,
-    pub(crate) may_predate_failover: bool,
     /// Whether it may have had metadata without local conditions.
     pub(crate) may_be_global: bool,
 }
@@ -138,7 +137,6 @@ impl Entry {
             is_final: false,
             may_be_local: false,
             may_be_global: false,
-            may_predate_failover: false,
         }
     }
 

@@ -19,7 +19,6 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::RequestId;
 use dynamo_types::key::Key;
 use dynamo_types::token::PartitionId;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
 use dynamo_types::wire::update::Operation;
 
@@ -297,7 +296,6 @@ impl Clients {
         for state in known.filter(|state| state.version >= sending.oldest_version) {
             entry.may_be_local |= state.has_local_conditions(row.bucket());
             entry.may_be_global |= !state.has_local_conditions(row.bucket());
-            entry.may_predate_failover |= !state.protocol.supports(Feature::SiteFailover);
         }
         if !matches!(entry.response, Response::Unknown) {
             entry.ended_us = world.now_us;

@@ -79,7 +79,6 @@ impl World {
         let before = std::mem::replace(&mut self.machine_mut(position).me.program, program);
         if before != self.machine(position).me.program {
             self.coverage.count("release exchanged");
-            self.coverage.add("release with consensus exchanged", (!self.setup.predates_consensus()).into());
         }
     }
 

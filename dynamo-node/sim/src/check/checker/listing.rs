@@ -25,7 +25,7 @@ impl Checker<'_> {
             let problem = if let Some(write) = self.surviving_write(at, &required, at_us) {
                 self.report.live_keys_checked += 1;
                 (!is_listed).then(|| format!("lacks {key}, written by {}", self.describe(write)))
-            } else if listing.has_versions && self.is_dead(listing, at, &required, at_us) {
+            } else if self.is_dead(listing, at, &required, at_us) {
                 self.report.dead_keys_checked += u64::from(!required.superseded.is_empty());
                 is_listed.then(|| format!("has {key}, whose values were all deleted or had expired"))
             } else {

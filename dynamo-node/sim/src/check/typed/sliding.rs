@@ -7,13 +7,9 @@ use super::{Finding, Limits};
 use crate::check::Check;
 use crate::coverage::Coverage;
 use crate::typed::Entry;
-use crate::world::exemptions::upgrades;
 
 /// Until the deadline of a renewal, the key keeps that deadline or a later one, and all that the renewal saw.
 pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
-    if upgrades::may_lose_renewals(entries) {
-        return None;
-    }
     let steps: Vec<Step<'_>> =
         entries.iter().enumerate().map(|(at, entry)| Step::of(at, entry, entries)).collect();
     let mut pairs = steps.iter().flat_map(|read| steps.iter().map(move |renewal| (renewal, read)));

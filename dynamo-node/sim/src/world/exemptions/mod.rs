@@ -12,7 +12,6 @@ pub(crate) mod lost_copies;
 pub(super) mod low_quorums;
 mod missing_copies;
 pub(crate) mod moving_nodes;
-pub(crate) mod upgrades;
 
 #[cfg(test)]
 mod tests {

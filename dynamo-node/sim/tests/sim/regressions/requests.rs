@@ -11,7 +11,7 @@ use dynamo_sim::scenario::{NodeHandle, RequestOptions, values};
 use dynamo_sim::setup::{LWW, SIBLINGS, Setup};
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
-use dynamo_types::wire::Protocol;
+use dynamo_types::quorum::Quorum;
 use dynamo_types::wire::control;
 use dynamo_types::wire::rpc::{Answer, Stamping, Verb};
 use dynamo_types::wire::scan::Scan;
@@ -19,12 +19,16 @@ use dynamo_types::wire::update::{Convergent, Operation, Update};
 
 use super::{KEY, is_replication, owners, release_all, sound_and_flawed};
 
+/// With R+W<=N every owner coordinates its own puts, as it does across sites.
+fn unordered() -> Setup {
+    Setup { quorum: Quorum::new(3, 1, 2).unwrap(), ..Setup::of(3) }
+}
+
 /// A reader's context covers a first round that lost in its merge. Its EXPIRE must not mark that write as replaced.
 #[test]
 fn a_write_that_no_reader_was_shown_gets_its_second_round() {
     let script = |mutant| {
-        // Under protocol 3 every owner coordinates its own puts, as it does across sites under later ones.
-        let mut t = Cluster::with_mutant(Setup { protocol: Protocol::numbered(3), ..Setup::of(3) }, mutant);
+        let mut t = Cluster::with_mutant(unordered(), mutant);
         t.bucket = LWW;
         let [stale, current, _] = owners(&t);
         let now_us = (EPOCH_MS + t.now_ms()) * 1_000;
@@ -63,7 +67,7 @@ fn a_write_that_no_reader_was_shown_gets_its_second_round() {
 /// The first round arrives between the read and the write of an update, which so misses the put that outranks both.
 #[test]
 fn an_update_does_not_cancel_the_second_round_of_a_write_that_it_did_not_read() {
-    let t = &mut Cluster::with_setup(Setup { protocol: Protocol::numbered(3), ..Setup::of(3) });
+    let t = &mut Cluster::with_setup(unordered());
     t.bucket = LWW;
     let [stale, current, _] = owners(t);
     let now_us = (EPOCH_MS + t.now_ms()) * 1_000;
@@ -76,7 +80,9 @@ fn an_update_does_not_cancel_the_second_round_of_a_write_that_it_did_not_read() 
         to == stale && (is_replication(body) || matches!(body, Body::ReadReply { .. }))
     });
     let mut delete = Update::new(LWW, t.row(KEY).key().clone(), vec![Operation::Delete]);
-    delete.convergent = Some(Convergent::default());
+    let mut quorums = Convergent::default();
+    quorums.r = Some(2);
+    delete.convergent = Some(quorums);
     delete.allows_resets = true;
     let delete = t.node(stale).begin(None, Stamping::default(), Verb::Update(delete));
     t.advance(10);
