@@ -127,9 +127,7 @@ impl<'a> View<'a> {
 
     /// Whether this node may run consensus rounds on a row.
     pub(crate) fn may_propose(&self, row: &Row) -> bool {
-        self.state().has_consensus()
-            && self.placed(row).readers().contains(&self.members.me)
-            && self.may_vote(row)
+        self.placed(row).readers().contains(&self.members.me) && self.may_vote(row)
     }
 
     /// Whether a row's bucket was deleted. Such rows are never stored, coordinated, read or listed.

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::rpc::Answer;
 use dynamo_types::wire::slowlog::Timing;
 
@@ -68,7 +67,7 @@ impl Confirm {
         let reached = answers()
             .filter(|known| known.decided.saturating_add(known.has_accepted_next.into()) <= state.version)
             .count();
-        // An older release leaves an abandoned proposal accepted. If no voter has learnt it, nobody has acted on it.
+        // A voter may have stored an abandoned proposal that nobody finishes. If no voter has learnt it, nobody has acted on it.
         let is_unanimous = answers().filter(|known| known.decided <= state.version).count() == voters;
         let reachable = state.voters().filter(|&voter| view.members.is_not_down(voter)).count();
         let result = if reached >= needed || is_unanimous {
@@ -87,16 +86,7 @@ impl Confirm {
     fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         self.ask_at = cx.now.monotonic.plus_ms(RESEND_MS + cx.farthest_ms);
         for voter in view.state().voters() {
-            let program = view.members.programs.get(&voter);
-            // Older releases lack this request, so use the version in the last heartbeat.
-            if program.is_some_and(|program| !program.speaks.supports(Feature::MetadataConfirmation))
-                && view.members.is_up(voter)
-            {
-                self.answers.insert(
-                    voter,
-                    KnownVersion { decided: view.version_of(voter), has_accepted_next: false },
-                );
-            } else if !self.answers.contains_key(&voter) {
+            if !self.answers.contains_key(&voter) {
                 cx.send(voter, Body::AskVersion(op));
             }
         }

@@ -47,7 +47,7 @@ pub(super) fn is_late(request: &Request) -> bool {
 }
 
 /// Whether wall clocks show that a DEL or the like is older than its gateway's timeout. Monotonic clocks miss a
-/// suspend, and older releases do not send theirs.
+/// suspend.
 pub(super) fn is_abandoned(cx: &Context<'_>, request: &Request) -> bool {
     matches!(&request.verb, Verb::Update(update) if update.allows_resets)
         && cx.cluster_time.0.saturating_sub(request.sent_ms) >= STAMP_AGE_MAX_MS

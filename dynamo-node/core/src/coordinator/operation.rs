@@ -154,7 +154,7 @@ pub(super) fn start(
             let (inspect, step) = Inspect::start(cx, view, op, &params, asked)?;
             Ok((Operation::Inspect(inspect), step))
         }
-        Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Keys(_) | Verb::Listing(_) => {
+        Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) => {
             let (scan, step) = Scan::start(cx, view, op, &params, verb)?;
             Ok((Operation::Scan(scan), step))
         }

@@ -12,7 +12,7 @@ use crate::record::{Record, STAMP_AGE_MAX_MS, Write};
 use crate::time::Timestamp;
 use crate::version::Stamp;
 
-/// Clients of releases 0.1 and 0.2 retry a silent node after 250 ms. An older request of theirs may be a late duplicate.
+/// With [`Stamping::Coordinator`], an older request may be a late duplicate of one that its sender has retried.
 const NOT_YET_RETRIED_MS: u64 = 200;
 
 /// The stamp of a write, if its request determines it.

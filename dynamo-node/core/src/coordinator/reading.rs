@@ -36,7 +36,7 @@ pub(crate) fn get_response(
     if let Some(data_type) = data_type.filter(|held| held.is_collection() && !reader.reads_collections) {
         let reason = format!(
             "the key holds a {data_type}, which a plain get cannot return; read it with `dynamo-ctl \
-             {data_type}` or the typed client API, from release 0.3 on"
+             {data_type}` or the typed client API"
         );
         return Err(Failure::Refused { reason });
     }

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::token::Partitions;
-use dynamo_types::wire::Feature;
 
 use super::discard::Discard;
 use super::slow_start::SlowStart;
@@ -242,12 +241,8 @@ impl Handoff {
                     sent_at: cx.now.monotonic,
                 },
             );
-            // This saves the owner from encoding and hashing the record. Release 0.1 does not accept
-            // pre-encoded records.
-            if !is_rerouted
-                && self.owner != cx.me.node
-                && view.state().protocol.supports(Feature::EncodedRecords)
-            {
+            // This saves the owner from encoding and hashing the record.
+            if !is_rerouted && self.owner != cx.me.node {
                 let replicate = ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch };
                 cx.send(self.owner, Body::ReplicateEncoded(replicate));
                 continue;

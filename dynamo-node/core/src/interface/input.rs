@@ -23,7 +23,7 @@ pub enum Intake {
     Single,
     /// One of several requests on a gateway's connection. That client slows down, so it waits as long as it can.
     Pipelined,
-    /// Part of a batch, or from a client of protocol 1. Only its bytes and `operations_max` limit it.
+    /// Part of a batch. Only its bytes and `operations_max` limit it.
     Bulk,
     /// It was admitted before, but the local store refused it. Another owner coordinates.
     Relayed,

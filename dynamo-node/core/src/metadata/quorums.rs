@@ -9,7 +9,6 @@
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::map::{Bucket, ConflictPolicy};
 use dynamo_types::quorum::{NotAQuorum, Quorum};
-use dynamo_types::wire::Feature;
 
 use super::ClusterState;
 
@@ -73,31 +72,17 @@ impl Quorums {
 }
 
 impl ClusterState {
-    /// Whether every member can take part in per-key consensus (rule P17).
-    pub fn has_consensus(&self) -> bool {
-        self.protocol.supports(Feature::Consensus)
-    }
-
-    /// Whether every member makes puts and updates take turns (rule P19).
-    pub fn has_write_order(&self) -> bool {
-        self.protocol.supports(Feature::WriteOrder)
-    }
-
     /// Whether puts and updates take turns in a bucket. With R+W<=N an update could miss the previous write
     /// anyway.
     pub fn is_ordered(&self, bucket: BucketId) -> bool {
         let overlaps = |bucket: &Bucket| self.quorum.with(bucket.r, bucket.w).is_ok_and(Quorum::overlaps);
-        self.has_write_order()
-            && self.is_convergent(bucket)
-            && self.buckets.get(&bucket).is_some_and(overlaps)
+        self.is_convergent(bucket) && self.buckets.get(&bucket).is_some_and(overlaps)
     }
 
     /// Whether a linearizable bucket may have been last-writer-wins before, and so have had plain writes.
     pub(crate) fn is_converted(&self, bucket: BucketId) -> bool {
         let was_lww = |bucket: &Bucket| bucket.conflict_policy == ConflictPolicy::Lww;
-        self.has_write_order()
-            && self.is_linearizable(bucket)
-            && self.buckets.get(&bucket).is_some_and(was_lww)
+        self.is_linearizable(bucket) && self.buckets.get(&bucket).is_some_and(was_lww)
     }
 
     /// A majority at the cluster's replication factor.
@@ -142,8 +127,7 @@ impl ClusterState {
         let majority = quorum.n() / 2 + 1;
         let of_buckets =
             self.buckets.values().map(move |bucket| (bucket.r.unwrap_or(r), bucket.w.unwrap_or(w)));
-        let of_consensus = self.has_consensus().then_some((majority, majority));
-        std::iter::once((r, w)).chain(of_buckets).chain(of_consensus)
+        [(r, w), (majority, majority)].into_iter().chain(of_buckets)
     }
 }
 

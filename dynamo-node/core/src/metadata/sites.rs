@@ -4,7 +4,6 @@
 //! local quorums, the whole cluster is one site.
 
 use dynamo_types::id::{BucketId, Name, NodeId};
-use dynamo_types::wire::Feature;
 
 use super::ClusterState;
 
@@ -21,7 +20,7 @@ impl ClusterState {
 
     /// Whether several sites update the bucket's keys without waiting for each other, by rule P21.
     pub fn merges_across_sites(&self, bucket: BucketId) -> bool {
-        self.has_sites() && self.protocol.supports(Feature::SiteFailover) && self.is_convergent(bucket)
+        self.has_sites() && self.is_convergent(bucket)
     }
 
     /// Whether each site evaluates the bucket's conditions by itself. A single site keeps using consensus.

@@ -37,7 +37,7 @@ impl Node {
             self.members.on_restart(from);
         }
         // Messages on other streams may be older than the start of a drain, so they cannot end it.
-        let is_probe = matches!(body, Body::Ping | Body::Pong | Body::Probe(_) | Body::ProbeReply(_));
+        let is_probe = matches!(body, Body::Pong | Body::Probe(_) | Body::ProbeReply(_));
         if is_draining || is_probe || boot > self.members.liveness.boot_of(from) {
             self.members.liveness.set_draining(from, is_draining);
         }
@@ -62,14 +62,13 @@ impl Node {
         }
         match body {
             Body::Probe(_) if self.is_serving_without_me(from) => {}
-            Body::Ping => cx!(self, now, effects).send(from, Body::Pong),
-            Body::Pong => self.members.on_probe_reply(&cx!(self, now, effects), from, None),
+            Body::Ping | Body::Pong | Body::SlowDisk(_) => {}
             Body::Probe(sent_us) => {
                 let disk_ms = self.disk_delay_ms(now);
                 self.members.on_probe(&mut cx!(self, now, effects), from, sent_us, disk_ms);
             }
             Body::ProbeReply(reply) => {
-                self.members.on_probe_reply(&cx!(self, now, effects), from, Some(reply));
+                self.members.on_probe_reply(&cx!(self, now, effects), from, reply);
             }
             Body::Machine(_) => {}
             Body::Bootstrap(message) => self.on_bootstrap(now, from, message, effects),
@@ -254,7 +253,6 @@ impl Node {
                 let equal = self.anti_entropy.on_message(&mut cx, view, from, message, has_complete_copy);
                 self.on_exchanges_done(now, equal, effects);
             }
-            Body::SlowDisk(_) => self.members.on_slow_disk_notice(&cx, from),
             Body::AskClock(op) => cx.send(from, Body::Clock((op, now.wall))),
             Body::Clock((op, wall)) => self.members.clocks.on_message(&cx, from, op, wall),
             Body::Transfer(message) => self.on_transfer(now, from, message, effects),

@@ -446,8 +446,8 @@ impl Node {
             Input::Lost(arc) => self.on_data_lost(now, arc, effects),
             Input::Connected(node) => {
                 self.connected.insert(node);
-                if let Some(metadata) = &self.metadata {
-                    self.members.on_connected(&mut cx!(self, now, effects), &metadata.state, node);
+                if self.metadata.is_some() {
+                    self.members.on_connected(&mut cx!(self, now, effects), node);
                     self.for_each_coordinator(now, effects, &|coordinator, cx, view| {
                         coordinator.connected(cx, view, node);
                     });

@@ -46,7 +46,7 @@ impl Node {
         }
         // If its side has moved on, an unconfirmed override is about to be discarded.
         let is_contested = self.learning.is_provisional(view) && (is_forked || view.members.rivals.any());
-        if matches!(body, Body::Digest(_) | Body::Ping | Body::Probe(_))
+        if matches!(body, Body::Digest(_) | Body::Probe(_))
             && !is_contested
             && self.learning.may_evict(&cx, view, from)
         {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::Feature;
 
 use super::Members;
 use super::responses::Subject;
@@ -77,7 +76,7 @@ impl Members {
         self.record_own_delay(cx);
         if now >= self.schedule.next_round {
             self.send_probes(cx, state, awaited);
-            self.record_own_disk(cx, state, disk_ms);
+            self.responses.on_disk_delay(self.me, now, disk_ms);
         }
         let subjects = state.members.iter().map(|(&node, member)| Subject {
             node,
@@ -112,22 +111,6 @@ impl Members {
     pub(crate) fn is_pausing(&self, cx: &Context<'_>) -> bool {
         self.responses.peak_delay_ms(self.me).max(self.schedule.overdue_ms(cx.now.monotonic))
             > cx.config.reroute_after_ms
-    }
-
-    /// Until an upgrade is finished, stores cannot be compared. A fixed limit applies, as in release 0.4.
-    fn record_own_disk(&mut self, cx: &mut Context<'_>, state: &ClusterState, disk_ms: u64) {
-        if !state.protocol.supports(Feature::TimedProbes) {
-            if disk_ms < cx.config.reroute_after_ms || !state.protocol.supports(Feature::SlowDiskNotices) {
-                return;
-            }
-            let for_ms = u32::try_from(cx.config.down_after_ms).unwrap_or(u32::MAX);
-            self.liveness.up().for_each(|peer| cx.send(peer, Body::SlowDisk(for_ms)));
-        }
-        self.responses.on_disk_delay(self.me, cx.now.monotonic, disk_ms);
-    }
-
-    pub(crate) fn on_slow_disk_notice(&mut self, cx: &Context<'_>, from: NodeId) {
-        self.responses.on_disk_delay(from, cx.now.monotonic, cx.config.reroute_after_ms);
     }
 
     /// Probes the peers that have waited longest. In a large cluster, frequent rounds are smaller.
@@ -166,23 +149,20 @@ impl Members {
         later.retain(|&(_, node)| self.liveness.silence_ms(node, now) >= round_ms / 4);
         let awaited: BTreeSet<NodeId> = awaited.take_while(|_| !later.is_empty()).collect();
         due.extend(later.into_iter().filter(|(_, node)| awaited.contains(node)));
-        due.into_iter().for_each(|(_, node)| self.probe(cx, state, node));
+        due.into_iter().for_each(|(_, node)| self.probe(cx, node));
     }
 
-    fn probe(&mut self, cx: &mut Context<'_>, state: &ClusterState, node: NodeId) {
+    fn probe(&mut self, cx: &mut Context<'_>, node: NodeId) {
         let now = cx.now.monotonic;
         if self.liveness.on_probe_sent(node, now) {
             self.responses.on_probe_sent(node, now);
-            cx.send(
-                node,
-                if state.protocol.supports(Feature::TimedProbes) { Body::Probe(now.0) } else { Body::Ping },
-            );
+            cx.send(node, Body::Probe(now.0));
         }
     }
 
-    pub(crate) fn on_connected(&mut self, cx: &mut Context<'_>, state: &ClusterState, node: NodeId) {
+    pub(crate) fn on_connected(&mut self, cx: &mut Context<'_>, node: NodeId) {
         self.responses.on_connection_changed(node);
-        self.probe(cx, state, node);
+        self.probe(cx, node);
     }
 
     pub(crate) fn on_disconnected(&mut self, cx: &mut Context<'_>, node: NodeId) {
@@ -204,26 +184,21 @@ impl Members {
         cx.send(from, Body::ProbeReply(reply));
     }
 
-    /// `None` is the reply to a [`Body::Ping`].
-    pub(crate) fn on_probe_reply(&mut self, cx: &Context<'_>, from: NodeId, reply: Option<ProbeReply>) {
+    pub(crate) fn on_probe_reply(&mut self, cx: &Context<'_>, from: NodeId, reply: ProbeReply) {
         self.record_own_delay(cx);
-        if let Some(reply) = reply {
-            self.set_lacks_votes(from, reply.lacks_votes);
-            self.integrity.insert(from, reply.integrity);
-        }
+        self.set_lacks_votes(from, reply.lacks_votes);
+        self.integrity.insert(from, reply.integrity);
         let now = cx.now.monotonic;
-        let sent = reply.map(|reply| Instant(reply.sent_us));
-        let ProbeReply { disk_ms, queue_ms, .. } = reply.unwrap_or_default();
+        let sent = Instant(reply.sent_us);
+        let ProbeReply { disk_ms, queue_ms, .. } = reply;
         // Probes overtake queued values. Between sites, a queue is no fault of the node.
         let queue_ms = if self.is_far(from) { 0 } else { queue_ms.max(self.queueing_ms(from)) };
         let Some(is_notable) = self.responses.on_reply(from, now, sent, (self.round_trip_ms(from), queue_ms))
         else {
             return;
         };
-        if let Some(reply) = reply {
-            self.send_times.record(from, Instant(reply.sent_us), now, reply.answered_us);
-            self.responses.on_outlier_report(from, reply.outlier);
-        }
+        self.send_times.record(from, sent, now, reply.answered_us);
+        self.responses.on_outlier_report(from, reply.outlier);
         if self.responses.on_disk_delay(from, now, disk_ms) || is_notable {
             self.schedule.next_tick = Some(now);
         }

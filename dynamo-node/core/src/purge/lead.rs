@@ -56,7 +56,6 @@ pub(super) enum Obstacle {
 }
 
 impl Obstacle {
-    /// Tools before release 0.4 match the first two texts.
     pub(super) fn describe(self, view: View<'_>, node: NodeId) -> String {
         let what = match self {
             Self::Unreachable => "is unreachable",

@@ -203,7 +203,7 @@ impl Record {
     }
 
     /// Derives a write's stamp. Under last-writer-wins it also exceeds an implausibly high stored stamp,
-    /// which would otherwise block old clients.
+    /// which would otherwise block senders that run no second round.
     fn stamp_for(&self, write: &Write, bounds: &Bounds) -> Stamp {
         if write.policy == ConflictPolicy::Siblings {
             return Stamp::mint(write.wall, write.past.stamp);

@@ -132,8 +132,7 @@ fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote, d
 fn refusal(cx: &Context<'_>, view: View<'_>, step: &VoteStep) -> Option<KeyVote> {
     let placed = view.placed(&step.row);
     let is_holder = placed.is_holder(cx.me.node) || flaw!(cx.config, fallback_votes);
-    if placed.epoch != step.epoch || !is_holder || view.is_retired(&step.row) || !view.state().has_consensus()
-    {
+    if placed.epoch != step.epoch || !is_holder || view.is_retired(&step.row) {
         return Some(KeyVote::WrongPlacement);
     }
     let is_commit = matches!(step.kind, VoteKind::Commit | VoteKind::BareCommit(_));

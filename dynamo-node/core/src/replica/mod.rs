@@ -21,7 +21,7 @@ use crate::view::View;
 
 /// Stores a replicated record, as an owner or as a hint.
 pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: Replicate) {
-    let Replicate { op, row, epoch, record, fallback_for, durability, refills, purge_epoch } = request;
+    let Replicate { op, row, epoch, record, fallback_for, durability, purge_epoch, .. } = request;
     cx.charge_received(op, record.value_bytes());
     let placed = view.placed(&row);
     // A sender with a newer placement knows better whether this node is still an owner.
@@ -44,7 +44,6 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
             cx.note_hints(1);
             OpKind::StoreHint { owner, body: HintBody::Full(record), purge_epoch }
         }
-        _ if refills && !view.state().has_consensus() => OpKind::Repair { record, purge_epoch },
         _ => OpKind::Merge { record, purge_epoch },
     };
     let pending = Pending::Replica(ReplicaStep::Store {
@@ -216,7 +215,6 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
             }
             cx.send(to, Body::NotStored { op, reason: failure.to_string() });
         }
-        // Older coordinators ignore this, and ask again.
         ReplicaStep::Read { to, op, .. } if matches!(failure, StoreFailure::NoMemory) => {
             cx.send(to, Body::NotStored { op, reason: failure.to_string() });
         }

@@ -61,7 +61,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
     };
     let mut step = Box::new(ScanStep { to: from, asked, batch, live: 0, rows: 0, bytes: 0 });
     update_validity(view, &mut step.batch);
-    let wants_roots = matches!(step.asked.detail, ScanDetail::Roots | ScanDetail::Leaves(()));
+    let wants_roots = matches!(step.asked.detail, ScanDetail::Roots | ScanDetail::Leaves);
     let query = if wants_roots && !partitions.is_empty() {
         StoreQuery::Roots {
             partitions: partitions.iter().map(|&partition| (partition, view.arc(partition))).collect(),
@@ -87,7 +87,7 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, mut step: Box<ScanSt
                 status.root = Some(root);
                 status.purge_epoch = purge_epoch;
             }
-            if step.asked.detail == ScanDetail::Leaves(()) {
+            if step.asked.detail == ScanDetail::Leaves {
                 let spans = owned_ranges(view, &step.asked).map(Span::of).collect();
                 return cx.query(StoreQuery::Leaves { spans }, Pending::Scan(step));
             }
@@ -206,7 +206,7 @@ fn chunk_rows(step: &ScanStep) -> usize {
     let limit = step.asked.limit as usize;
     // A short page starts with a short read. Reads double while they find too few live keys.
     let wanted = limit.saturating_sub(step.live).max(step.rows.saturating_sub(step.live));
-    if step.asked.detail == ScanDetail::Summaries(()) && step.asked.source != ScanSource::Hints {
+    if step.asked.detail == ScanDetail::Summaries && step.asked.source != ScanSource::Hints {
         return wanted.clamp(1, CHUNK_SUMMARIES_MAX);
     }
     let rows = if is_for_records(step) {
@@ -245,7 +245,7 @@ fn next_query(view: View<'_>, step: &ScanStep) -> Option<StoreQuery> {
     let near = owned_ranges(view, asked).take_while(|range| range.first <= end);
     let ranges = joined(near.map(|range| TokenRange { last: range.last.min(end), ..range }));
     let with_records = match asked.detail {
-        ScanDetail::Summaries(()) => WithRecords::Only(asked.disputed.clone()),
+        ScanDetail::Summaries => WithRecords::Only(asked.disputed.clone()),
         _ => WithRecords::All,
     };
     Some(StoreQuery::ScanKeys { ranges, limit, filter: asked.filter.clone(), with_records })

@@ -175,7 +175,7 @@ fn purgeable(record: &Record, wall: Timestamp) -> Option<Purged> {
         Garbage::Dead { .. } => None,
         Garbage::Clock => Some(Purged::Entries(record.spare_entries().collect())),
         Garbage::Expired { .. } if record.active_typed().is_some() => {
-            record.is_expiry_due(wall).then_some(Purged::Expiry(()))
+            record.is_expiry_due(wall).then_some(Purged::Expiry)
         }
         Garbage::Expired { from } => (from <= wall).then(|| Purged::Siblings(record.expired(wall))),
     }

@@ -7,7 +7,6 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
-use dynamo_types::wire::protocol::MessageSince;
 use dynamo_types::wire::update::{Update, Updated};
 use serde::{Deserialize, Serialize};
 
@@ -159,7 +158,7 @@ pub enum Purged {
     /// These expired siblings, while others remain.
     Siblings(Vec<Dot>),
     /// What expires at the next deadline of a typed key.
-    Expiry(#[serde(with = "MessageSince::<3>")] ()),
+    Expiry,
 }
 
 impl Purged {

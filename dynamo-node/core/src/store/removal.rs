@@ -36,7 +36,7 @@ pub(super) fn purge(
         Purged::Entries(actors) => {
             Some(trim(store, row, before, before.without_entries(&actors), &mut changes)?)
         }
-        Purged::Expiry(()) => Some(trim(store, row, before, before.after_expiry(), &mut changes)?),
+        Purged::Expiry => Some(trim(store, row, before, before.after_expiry(), &mut changes)?),
         Purged::Siblings(dots) => {
             Some(trim(store, row, before, before.without_siblings(&dots), &mut changes)?)
         }

@@ -16,8 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// the ids take just over 1 KiB.
 pub const SUPERSEDED_MAX: usize = 64;
 
-/// A placeholder for all replaced writes that cannot have a duplicate. Release 0.1 treats it as an ordinary
-/// id.
+/// A placeholder for all replaced writes that cannot have a duplicate.
 pub(crate) const PLACEHOLDER_ID: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
 
 /// An id expires when the placeholder is this many generations newer. This exceeds [`SUPERSEDED_MAX`],

@@ -1,9 +1,6 @@
 //! Rule P3: which request ids a record remembers, and which duplicates that suppresses.
 
 use dynamo_types::context::Context;
-use dynamo_types::wire::Protocol;
-use dynamo_types::wire::cluster::Program;
-use dynamo_types::wire::control::Command;
 
 use crate::fixture::{Fixture, RequestOptions};
 
@@ -58,17 +55,10 @@ fn a_retry_is_known_after_a_hundred_replacements_that_left_no_id() {
 }
 
 #[test]
-fn every_write_is_remembered_until_an_upgrade_is_finished_and_old_ids_go_after_it() {
-    let mut fixture = Fixture::of_release(Program::first());
-    fixture.program = Program::this();
-    for node in 1..=3 {
-        fixture.stop(node);
-        fixture.start(node);
-        fixture.run_for(6_000);
-    }
-    often_replaced(&mut fixture, 1);
+fn stored_ids_age_out_behind_writes_that_leave_none() {
+    let mut fixture = Fixture::of(3);
+    (0..100).for_each(|_| _ = fixture.update(1, "cart", "milk"));
     assert_eq!(remembered(&fixture), 64);
-    fixture.admin(1, Command::FinishUpgrade(Protocol::NEWEST)).unwrap();
     (2_000..2_200).for_each(|request| replace(&mut fixture, 1, request));
     assert_eq!(remembered(&fixture), 1);
 }

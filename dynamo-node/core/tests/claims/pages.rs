@@ -10,13 +10,12 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::BucketId;
 use dynamo_types::key::Key;
 use dynamo_types::quorum::Quorum;
-use dynamo_types::token::PartitionId;
 use dynamo_types::wire::admin::{BucketExpects, Done};
-use dynamo_types::wire::client::{Keys, Listing};
 use dynamo_types::wire::conflict::{ConflictsAsked, ConflictsPage};
 use dynamo_types::wire::control::{Command, Query, Report};
 use dynamo_types::wire::repair::QuarantinePage;
 use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::Scan;
 
 use crate::fixture::{Fixture, RequestOptions};
 
@@ -46,35 +45,6 @@ fn with_conflicts(keys: &[&str]) -> Fixture {
 }
 
 #[test]
-fn a_client_of_protocol_2_lists_several_partitions_by_the_page() {
-    let mut fixture = Fixture::of(5);
-    let keys: BTreeSet<String> = (0..40).map(|n| format!("key-{n}")).collect();
-    keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
-    fixture.delete(1, "key-7");
-    fixture.run_for(1_000);
-    let mut found = Vec::new();
-    let mut unlisted: BTreeSet<PartitionId> = (0..16).map(PartitionId).collect();
-    for node in 1..=5 {
-        let mut next = unlisted.first().map(|first| (*first, None));
-        let asked: Vec<PartitionId> = std::mem::take(&mut unlisted).into_iter().collect();
-        while let Some((first, after)) = next {
-            let partitions = asked.iter().copied().filter(|partition| *partition >= first).collect();
-            let listing = Listing { bucket: fixture.bucket(), partitions, after, limit: 3 };
-            let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, node, None, Verb::Listing(listing))
-            else {
-                panic!("node {node} lists nothing")
-            };
-            assert!(page.keys.iter().map(|(_, keys)| keys.len()).sum::<usize>() <= 3);
-            found.extend(page.keys.into_iter().flat_map(|(_, keys)| keys).map(|key| key.to_string()));
-            unlisted.extend(page.unlisted);
-            next = page.next;
-        }
-    }
-    assert_eq!((found.len(), unlisted.len()), (39, 0), "each once");
-    assert!(found.iter().all(|key| keys.contains(key) && key != "key-7"));
-}
-
-#[test]
 fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
     let mut fixture = Fixture::with_partitions(8, 3, Quorum::majority(3).unwrap(), Config::default());
     let bucket = fixture.bucket();
@@ -96,14 +66,16 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
     for (limit, lacks_key_index) in [(4_096, false), (1, false), (4_096, true), (1, true)] {
         fixture.store_mut(1).lacks_key_index = lacks_key_index;
         let mut found = Vec::new();
-        let mut next = Some((PartitionId(0), None));
-        while let Some((first, after)) = next {
-            let partitions = (first.0..8).map(PartitionId).collect();
-            let asked = Verb::Listing(Listing { bucket, partitions, after, limit });
-            let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, 1, None, asked) else {
+        let mut scan = Scan::new(bucket);
+        scan.limit = limit;
+        let mut next = Some(scan.first);
+        while let Some(first) = next {
+            scan.first = first;
+            let Ok(Answer::Scanned(page)) = fixture.ask_within(4_000, 1, None, Verb::Scan(scan.clone()))
+            else {
                 panic!("no page")
             };
-            found.extend(page.keys.into_iter().flat_map(|(_, keys)| keys));
+            found.extend(page.keys);
             next = page.next;
         }
         assert_eq!(sorted(found), expected, "{limit} a page");
@@ -113,19 +85,6 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
         );
     }
     assert_eq!(fixture.pages(1).iter().max(), Some(&128));
-
-    // The request of release 0.1.
-    let mut found = Vec::new();
-    for partition in (0..8).map(PartitionId) {
-        let mut next = Some(None);
-        while let Some(after) = next {
-            let asked = Verb::Keys(Keys { bucket, partition, after, limit: 10 });
-            let Ok(Answer::Keys(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
-            found.extend(page.keys);
-            next = page.next.map(Some);
-        }
-    }
-    assert_eq!(sorted(found), expected);
 }
 
 #[test]

@@ -9,8 +9,7 @@ use dynamo_types::key::Key;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::{LEAF_BITS, PartitionId, Partitions, leaf_of};
 use dynamo_types::wire::admin::{Commit, Done};
-use dynamo_types::wire::client::{Got, Listing};
-use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::client::Got;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::scan::{Digest, RecordScan, Scan};
@@ -98,12 +97,6 @@ fn a_stale_replica_neither_hides_a_key_nor_lists_a_deleted_one() {
     });
     fixture.stop(1);
     assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
-
-    // The request of a release 0.2 client.
-    let partitions = (0..16).map(PartitionId).collect();
-    let asked = Verb::Listing(Listing { bucket: fixture.bucket(), partitions, after: None, limit: 100 });
-    let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, 3, None, asked) else { panic!("no page") };
-    assert_eq!(page.keys.iter().flat_map(|(_, keys)| keys).map(Key::to_string).collect::<Keys>(), keys);
     assert!(fixture.object(3, "new-0").is_none(), "it was stale throughout");
 }
 
@@ -191,19 +184,6 @@ fn a_corrupt_row_is_never_taken_for_absent() {
     fixture.start(1);
     fixture.run_for(6_000);
     assert_eq!(list(&mut fixture, 3, Some(1)).unwrap(), keys);
-}
-
-#[test]
-fn owners_of_the_first_release_count_towards_the_quorum() {
-    let mut fixture = Fixture::of_release(Program::first());
-    fixture.stop(3);
-    fixture.program = Program::this();
-    fixture.start(3);
-    fixture.run_for(5_000);
-    let keys = without_node_3(&mut fixture, |fixture| write(fixture, 1, "key"));
-    assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
-    assert!(matches!(pages(&mut fixture, 3, 7), Err(Failure::Refused { .. })));
-    assert_eq!(fixture.count_delivered(|body| matches!(body, Body::Scan(_))), 0);
 }
 
 #[test]

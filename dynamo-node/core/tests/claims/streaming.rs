@@ -9,7 +9,6 @@ use dynamo_core::record::row::Row;
 use dynamo_core::record::{Content, Record};
 use dynamo_core::store::RecordPage;
 use dynamo_types::quorum::Quorum;
-use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::operation::OperationState;
 use dynamo_types::wire::plan::Change;
 use proptest::prelude::*;
@@ -187,17 +186,6 @@ fn a_source_that_answers_only_pings_holds_no_partition_back() {
     wipe(&mut fixture, 3);
     fixture.run_for(8_000);
     assert_eq!(fixture.objects(3), 200);
-}
-
-#[test]
-fn older_peers_rebuild_a_node_without_streaming() {
-    let mut fixture = Fixture::of_release(Program::first());
-    fill(&mut fixture, 200, record_of);
-    fixture.program = Program::this();
-    wipe(&mut fixture, 3);
-    fixture.run_for(500);
-    assert_rebuilt(&fixture);
-    assert_eq!(fixture.count_delivered(is_page), 0);
 }
 
 #[test]

@@ -191,7 +191,7 @@ fn a_put_from_a_slow_clock_is_told_to_exceed_the_entries() {
 }
 
 #[test]
-fn an_old_client_reads_a_counter_and_is_refused_a_collection() {
+fn a_plain_get_reads_a_counter_and_is_refused_a_collection() {
     for linearizable in [false, true] {
         let mut fixture = with_bucket(ConflictPolicy::Lww, linearizable);
         run(&mut fixture, 1, Operation::Increment(7)).unwrap();

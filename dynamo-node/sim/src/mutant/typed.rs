@@ -42,7 +42,7 @@ impl Mutant {
 /// Changes the next operation of a lane whose clock shows this time.
 pub(crate) fn tamper(mutant: Mutant, kind: &mut OpKind, held: Option<&Record>, wall: Timestamp) {
     let (mut record, purge_epoch) = match kind {
-        OpKind::Purge { what: what @ Purged::Expiry(()), .. } if mutant == Mutant::ReapsEntries => {
+        OpKind::Purge { what: what @ Purged::Expiry, .. } if mutant == Mutant::ReapsEntries => {
             return *what = Purged::Record;
         }
         OpKind::Coordinate { write, .. } if mutant == Mutant::SupersedesUnshown => {

@@ -220,7 +220,7 @@ impl Script {
         let what = match object.garbage() {
             Some(Garbage::Dead { .. }) => Purged::Record,
             Some(Garbage::Clock) => Purged::Entries(object.spare_entries().collect()),
-            Some(Garbage::Expired { .. }) if object.active_typed().is_some() => Purged::Expiry(()),
+            Some(Garbage::Expired { .. }) if object.active_typed().is_some() => Purged::Expiry,
             Some(Garbage::Expired { from }) => Purged::Siblings(object.expired(from)),
             None => Purged::Entries(object.spare_entries().take(1).collect()),
         };

@@ -289,13 +289,13 @@ impl Exchange {
         match (&mut self.stage, message) {
             (
                 ExchangeState::Roots { .. },
-                AntiEntropyMessage::RootsReply { partitions, lacks_data, absent, epochs, streams, .. },
+                AntiEntropyMessage::RootsReply { partitions, lacks_data, absent, epochs, .. },
             ) => {
                 let is_bulk = matches!(self.purpose, Purpose::CatchUp | Purpose::Fill);
                 // Streaming reads more at the source than listing and fetching do, but takes half the round trips.
                 // Only its pages have a size that can follow the transfer limit.
                 let is_better = view.members.is_far(self.peer) || self.bytes_per_second > 0;
-                self.streams = streams && (is_bulk || (is_better && !lacks_data && !self.is_partial()));
+                self.streams = is_bulk || (is_better && !lacks_data && !self.is_partial());
                 self.is_peer_intact &= !lacks_data;
                 self.peer_lacks_data = lacks_data && self.needs_intact_peer(cx, view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {

@@ -131,8 +131,7 @@ impl Get {
                 continue;
             }
             // An owner that fails to merge into its corrupt row starts a read of its own.
-            let refills = is_restorable
-                && (!view.state().has_consensus() || (owner == me && self.has_all_votes(view, &merged)));
+            let refills = is_restorable && owner == me && self.has_all_votes(view, &merged);
             if owner == me && is_restorable && !refills {
                 if !self.is_for_repair {
                     cx.corrupt_rows.push(self.row.clone());
@@ -157,7 +156,7 @@ impl Get {
                     record: Arc::clone(&merged),
                     fallback_for: None,
                     durability: Durability::Synced,
-                    refills,
+                    refills: false,
                     purge_epoch,
                 };
                 cx.send(owner, Body::Replicate(replicate));

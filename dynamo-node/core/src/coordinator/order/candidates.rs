@@ -30,7 +30,7 @@ pub(in crate::coordinator) fn other_coordinators(
     let state = view.state();
     let verb = &request.verb;
     match caller {
-        Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
+        Caller::Client(_) if state.buckets.contains_key(&row.bucket()) => {
             let nodes = candidates(view, row, verb, intake == Intake::Relayed);
             Ok(nodes.first().is_some_and(|&first| first != me).then_some(nodes))
         }
@@ -68,7 +68,7 @@ fn candidates(view: View<'_>, row: &Row, verb: &Verb, gives_way: bool) -> Vec<No
             readers.iter().copied().filter(is_fit).collect()
         };
     // An owner that is about to lose the partition would need every vote to finish its rounds after the handover.
-    let transition = if view.state().has_write_order() { view.state().transition.as_ref() } else { None };
+    let transition = view.state().transition.as_ref();
     let moving = transition.and_then(|transition| transition.moves.get(&view.partition_of(row)));
     nodes.sort_by_key(|&node| {
         (

@@ -14,7 +14,6 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
-use dynamo_types::wire::Feature;
 use dynamo_types::wire::client;
 use dynamo_types::wire::rpc::Stamping;
 use dynamo_types::wire::slowlog::Timing;
@@ -99,11 +98,7 @@ impl Put {
             // Not in `write_of`: a linearizable bucket must know whether this request has a context.
             write.circumstances = origin.circumstances.unwrap_or(write.circumstances);
         }
-        // Release 0.1 does not age request ids on writes that leave no id, so its replicas would never
-        // converge with ours.
-        if state.protocol.supports(Feature::NeverRetriedWrites) {
-            write.never_retried = never_retried.among(&write.past.requests);
-        }
+        write.never_retried = never_retried.among(&write.past.requests);
         let is_first_round = !matches!(identity.stamping, Stamping::Above(_));
         let spread = Spread::plan(cx, view, list, settings, is_first_round.then_some(value_bytes))?;
         let mut put = Self::new(cx, view, params, identity.id, (row, spread, settings), value_bytes);
@@ -350,11 +345,8 @@ impl Put {
             resend: ResendTimer::for_write(cx, bytes, delay_ms),
         });
         self.allow_for_siblings(bytes);
-        // Release 0.1 does not accept pre-encoded records.
-        let accepts_encoded = view.state().protocol.supports(Feature::EncodedRecords);
-        let encoded = if accepts_encoded { write_result.encoded } else { None };
         let targets: SmallVec<Target, 4> = self.spread.targets().collect();
-        targets.into_iter().for_each(|target| self.send_to(cx, op, target, encoded.as_ref()));
+        targets.into_iter().for_each(|target| self.send_to(cx, op, target, write_result.encoded.as_ref()));
     }
 
     /// The whole record is replicated. While the owners store a large one, copies for fallbacks would only slow them

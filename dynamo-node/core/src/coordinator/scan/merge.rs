@@ -21,7 +21,6 @@ pub(super) type Hints = Vec<(NodeId, Vec<ScanEntry>)>;
 enum Sent<'a> {
     Entry { node: NodeId, entry: &'a ScanEntry, counts: bool, has_values: bool },
     Summary(&'a Summary),
-    Key,
 }
 
 /// The merged responses for one row.
@@ -33,8 +32,6 @@ pub(super) struct Versions {
     /// The first summary, and whether another one disagrees with it.
     summary: Option<Summary>,
     has_other_summary: bool,
-    /// An owner before protocol 3 has listed the key.
-    is_listed: bool,
     /// A node whose copy is corrupt.
     corrupt_at: Option<NodeId>,
     /// How many of the counted owners have a corrupt copy.
@@ -71,7 +68,6 @@ impl Versions {
                     versions.has_other_summary |=
                         !versions.summary.get_or_insert(*summary).agrees_with(*summary, wall);
                 }
-                Sent::Key => versions.is_listed = true,
             }
         }
         versions
@@ -102,8 +98,6 @@ pub(super) struct Merged<'a> {
     pub(super) current: Vec<NodeId>,
     /// The owners whose answers count.
     pub(super) counted: Vec<NodeId>,
-    /// How many of them sent no versions.
-    unversioned: usize,
     /// How many owners responded but do not count.
     pub(super) uncompared: u8,
 }
@@ -148,12 +142,7 @@ impl<'a> Merged<'a> {
                     let summaries = within(&batch.summaries, range, |(row, _)| row.token()).iter();
                     merged.copies.extend(summaries.map(|(row, summary)| (row, Sent::Summary(summary))));
                 }
-                (Some(Reply::Keys { rows, .. }), _) => {
-                    merged.counted.push(node);
-                    merged.unversioned += 1;
-                    merged.copies.extend(within(rows, range, Row::token).iter().map(|row| (row, Sent::Key)));
-                }
-                (Some(Reply::Batch(_) | Reply::CatchingUp), _) => merged.uncompared += 1,
+                (Some(Reply::Batch(_)), _) => merged.uncompared += 1,
                 (Some(Reply::Failed(_)) | None, _) => {}
             }
         }
@@ -181,17 +170,14 @@ impl<'a> Merged<'a> {
         wall: Timestamp,
     ) -> Result<bool, NodeId> {
         let intact = self.counted.len().saturating_sub(versions.corrupt_votes);
-        let is_known = versions.record.is_some() || versions.summary.is_some() || versions.is_listed;
+        let is_known = versions.record.is_some() || versions.summary.is_some();
         if let Some(node) = versions.corrupt_at
             && (intact < needed || !is_known)
         {
             return Err(node);
         }
-        // A key without versions may be newer than a tombstone. Only a quorum of versions overrules it.
-        let is_overruled = versions.record.is_some() && intact >= needed + self.unversioned;
         Ok(versions.record.as_ref().is_some_and(|record| record.is_visible(wall))
-            || versions.summary.is_some_and(|summary| summary.is_visible(wall))
-            || (versions.is_listed && !is_overruled))
+            || versions.summary.is_some_and(|summary| summary.is_visible(wall)))
     }
 }
 

@@ -3,7 +3,6 @@
 //! A page takes a few rounds. Hints are read before objects, so that a write which is handed off meanwhile is found in one place or the
 //! other. The page ends before the first token that lacks a quorum, and a page that starts there fails.
 
-mod compat;
 mod digest;
 mod merge;
 mod page;
@@ -65,8 +64,6 @@ pub(super) struct Scan {
     round: Round,
     /// The distinct quorum settings of the scanned buckets.
     quorums: Vec<Quorums>,
-    /// A forwarded `Keys` reads only this node's store. It may come from another scan, which must not start a third.
-    is_local: bool,
     /// One owner sends a partition's values, until it turns out to lack one.
     wants_all_values: bool,
     /// The keys for which the owners send records, because their summaries disagreed.
@@ -101,8 +98,7 @@ impl Scan {
         let RequestParams { caller, deadline, reader, .. } = params;
         let state = view.state();
         let now = cx.now.monotonic;
-        let page = Page::new(state.partitions, state.protocol, verb)?;
-        compat::check(cx, view, page.kind)?;
+        let page = Page::new(state.partitions, verb)?;
         let overrides = Overrides { r: page.rest.r, ..Overrides::default() };
         let mut quorums = Vec::new();
         for &bucket in &page.filter.buckets {
@@ -111,7 +107,6 @@ impl Scan {
                 quorums.push(of_bucket);
             }
         }
-        let is_local = page.kind == RequestKind::Keys && matches!(caller, Caller::Node(..));
         // Hints may date from a time of more members or fewer replicas.
         let has_fallbacks = view.local_members().count() > usize::from(state.quorum.n())
             || !state.left.is_empty()
@@ -120,12 +115,11 @@ impl Scan {
             caller: *caller,
             round: Round::new(op, page.rest.clone(), reader.wall),
             quorums,
-            is_local,
             wants_all_values: false,
             disputed: Vec::new(),
             window: first_window(view, &page),
             hints: Hints::new(),
-            hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
+            hints_until: (!has_fallbacks).then_some(page.rest.last),
             skipped: BTreeSet::new(),
             merged_items: 0,
             page,
@@ -159,7 +153,6 @@ impl Scan {
             Event::Scanned { from, result: Err(reason) } => {
                 self.round.on_response(from, Reply::Failed(store_failed(view, from, reason)));
             }
-            Event::Forwarded { from, response } => self.round.on_legacy_response(cx, from, *response),
             Event::WrongPlacement { .. } => {
                 self.resend_at = self.resend_at.min(now.plus_ms(PLACEMENT_RETRY_MS));
             }
@@ -189,13 +182,11 @@ impl Scan {
             scan.last = hints_until;
             self.round = Round::new(op, scan, self.reader.wall);
             for &partition in self.page.remaining.iter().take(self.window) {
-                self.round.want_objects(view, partition, self.is_local.then_some(cx.me.node));
-                // Reading on would be wasted: the page ends without a quorum, and older releases list one partition at a time.
+                self.round.want_objects(view, partition);
+                // Reading on would be wasted: the page ends without a quorum.
                 let readers = view.local_readers(partition);
-                let mut owners = readers.iter().filter(|&&node| view.members.is_not_down(node));
-                if owners.clone().count() < usize::from(self.r(view, readers))
-                    || owners.any(|&node| compat::is_needed(cx, view, node))
-                {
+                let owners = readers.iter().filter(|&&node| view.members.is_not_down(node));
+                if owners.count() < usize::from(self.r(view, readers)) {
                     break;
                 }
             }
@@ -204,7 +195,7 @@ impl Scan {
                 scan.limit = KEYS_PAGE_MAX;
             }
             self.round = Round::new(op, scan, self.reader.wall);
-            self.round.want_hints(cx, view);
+            self.round.want_hints(view);
         }
         match self.page.kind {
             RequestKind::Records if self.wants_all_values || self.round.window.is_empty() => {
@@ -228,9 +219,6 @@ impl Scan {
     fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         if !self.page.filter.buckets.iter().all(|bucket| view.state().buckets.contains_key(bucket)) {
             return self.answer(cx, view, Err(Failure::UnknownBucket));
-        }
-        if let Err(failure) = compat::check(cx, view, self.page.kind) {
-            return self.end(cx, view, failure);
         }
         let now = cx.now.monotonic;
         let mut is_round_over = !self.page.is_full() && self.has_enough_responses(cx, view);
@@ -272,8 +260,6 @@ impl Scan {
             if self.page.kind == RequestKind::Digests { DIGEST_STRAGGLER_MS } else { STRAGGLER_MS };
         let wait_ms = straggler_ms + ROUND_TRIPS * self.round.round_trip_ms(view);
         let is_late = cx.now.monotonic >= self.round_began.plus_ms(wait_ms);
-        // A client that cannot choose R gets the answer of every member that is up.
-        let is_late = is_late && (!self.page.kind.is_legacy() || missing <= 1);
         let may_skip = missing <= self.skippable(view);
         self.unresponsive(view)
             .all(|node| may_skip && (is_late || !is_new(&node) || !view.members.is_up(node)))
@@ -281,7 +267,7 @@ impl Scan {
 
     /// How many members can be skipped without missing an acknowledged write.
     fn skippable(&self, view: View<'_>) -> usize {
-        if (self.page.rest.r == Some(1) && !self.page.needs_majority) || self.page.kind.is_legacy() {
+        if self.page.rest.r == Some(1) && !self.page.needs_majority {
             return usize::MAX;
         }
         let all = self.quorums.iter().flat_map(|quorums| view.state().factors().map(|n| quorums.at(n)));
@@ -296,7 +282,7 @@ impl Scan {
             match self.round.replies.remove(&node) {
                 Some(Reply::Batch(batch)) if batch.entries.is_empty() => {}
                 Some(Reply::Batch(batch)) => self.hints.push((node, batch.entries)),
-                Some(_) => _ = self.skipped.insert(node),
+                Some(Reply::Failed(_)) => _ = self.skipped.insert(node),
                 None => {}
             }
         }
@@ -305,7 +291,7 @@ impl Scan {
     /// Adds the round's results to the page. An error names the partition at which it stopped.
     fn take_objects(&mut self, cx: &Context<'_>, view: View<'_>) -> Result<(), (PartitionId, Failure)> {
         let until = self.round.covered().last;
-        let has_all_hints = self.skipped.is_empty() && !compat::is_any_needed(cx, view);
+        let has_all_hints = self.skipped.is_empty();
         for &(partition, _) in &self.round.window {
             if self.page.remaining.front() != Some(&partition) {
                 continue;
@@ -317,14 +303,13 @@ impl Scan {
             }
             let owners = view.local_readers(partition);
             let merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
-            let needed =
-                self.quorum(view, &merged, partition, owners).map_err(|failure| (partition, failure))?;
+            let needed = self.quorum(view, &merged, owners).map_err(|failure| (partition, failure))?;
             if self.page.kind == RequestKind::Digests {
                 let has_all_members = has_all_hints && merged.counted == owners;
                 if has_all_members && range == view.arc(partition) {
                     self.page.digests.extend(digest::of_partition(&self.round, &merged, partition));
                 }
-                if self.page.detail == ScanDetail::Leaves(()) {
+                if self.page.detail == ScanDetail::Leaves {
                     let leaves = digest::of_leaves(&self.round, &merged, (partition, range), has_all_members);
                     self.page.leaf_digests.extend(leaves);
                 }
@@ -406,30 +391,15 @@ impl Scan {
     }
 
     /// The number of owners required for a partition. Fails if too few have responded.
-    fn quorum(
-        &self,
-        view: View<'_>,
-        merged: &Merged<'_>,
-        partition: PartitionId,
-        owners: &[NodeId],
-    ) -> Result<usize, Failure> {
+    fn quorum(&self, view: View<'_>, merged: &Merged<'_>, owners: &[NodeId]) -> Result<usize, Failure> {
         let reached = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
         let needed = self.r(view, owners);
         if reached >= needed {
             return Ok(usize::from(needed));
         }
-        if self.page.kind.is_legacy() {
-            // Clients before protocol 3 cannot ask for R=1, and rely on a caught-up owner listing alone.
-            let is_compared = merged.counted.contains(&view.members.me);
-            return if is_compared {
-                Ok(1)
-            } else {
-                Err(Failure::PartitionUnreachable { partition: partition.0 })
-            };
-        }
         let broken = owners.iter().find_map(|node| match self.round.replies.get(node)? {
-            Reply::Failed(failure @ Failure::StoreFailed { .. }) => Some(failure.clone()),
-            _ => None,
+            Reply::Failed(failure) => Some(failure.clone()),
+            Reply::Batch(_) => None,
         });
         Err(broken.unwrap_or(Failure::QuorumNotMet { needed, reached, uncompared: merged.uncompared }))
     }

@@ -4,15 +4,13 @@ use std::collections::VecDeque;
 use std::mem::take;
 
 use dynamo_types::error::Failure;
-use dynamo_types::id::BucketId;
 use dynamo_types::key::{Key, Value};
 use dynamo_types::token::{PartitionId, Partitions, Token};
-use dynamo_types::wire::client::{Got, KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
+use dynamo_types::wire::client::{Got, KEYS_PAGE_MAX, LISTING_PARTITIONS_MAX};
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::scan::{
     Digest, DigestPage, LeafDigests, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord,
 };
-use dynamo_types::wire::{Feature, Protocol};
 
 use crate::interface::message::ScanDetail;
 use crate::record::row::Row;
@@ -29,22 +27,11 @@ const RECORDS_BYTES_ENOUGH: usize = 256 << 10;
 /// The approximate size of a sibling or clock entry, excluding its value.
 const VERSION_BYTES: usize = 64;
 
-/// The request type. `Keys` and `Listing` come from clients before protocol 3, which resume after a key
-/// instead of at a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RequestKind {
     Scan,
-    Keys,
-    Listing,
     Records,
     Digests,
-}
-
-impl RequestKind {
-    /// Whether the client speaks a protocol before 3.
-    pub(super) fn is_legacy(self) -> bool {
-        matches!(self, Self::Keys | Self::Listing)
-    }
 }
 
 /// A page under construction.
@@ -56,14 +43,14 @@ pub(super) struct Page {
     pub(super) detail: ScanDetail,
     /// Only records in these ranges of Merkle leaves; empty means all.
     pub(super) leaves: Vec<(u32, u32)>,
-    /// The part of the request that is still to be listed. Its `seek` is the last row passed, live or not.
+    /// The part of the request that is still to be listed.
     pub(super) rest: Scan,
     /// Whether R is raised to a majority of each partition's owners.
     pub(super) needs_majority: bool,
     /// The partitions that this page may still cover.
     pub(super) remaining: VecDeque<PartitionId>,
     partitions: Partitions,
-    rows: Vec<Row>,
+    keys: Vec<Key>,
     records: Vec<ScannedRecord>,
     pub(super) digests: Vec<Digest>,
     pub(super) leaf_digests: Vec<LeafDigests>,
@@ -73,50 +60,32 @@ pub(super) struct Page {
 }
 
 impl Page {
-    /// An empty page for a listing request of any protocol, in a cluster that speaks `protocol`.
-    pub(super) fn new(partitions: Partitions, protocol: Protocol, verb: Verb) -> Result<Self, Failure> {
-        let filter = match &verb {
+    /// An empty page for a listing request.
+    pub(super) fn new(partitions: Partitions, verb: Verb) -> Result<Self, Failure> {
+        let (kind, detail, leaves) = match &verb {
+            Verb::Records(request) => (RequestKind::Records, ScanDetail::Versions, checked(&request.leaves)?),
+            Verb::Digests(request) if request.wants_leaf_digests => {
+                (RequestKind::Digests, ScanDetail::Leaves, Vec::new())
+            }
+            Verb::Digests(_) => (RequestKind::Digests, ScanDetail::Roots, Vec::new()),
+            _ => (RequestKind::Scan, ScanDetail::Summaries, Vec::new()),
+        };
+        let (filter, needs_majority, mut rest) = match verb {
+            Verb::Scan(mut scan) => {
+                (ScanFilter { buckets: vec![scan.bucket], prefix: take(&mut scan.prefix) }, false, scan)
+            }
             Verb::Records(request) | Verb::Digests(request) => {
-                let mut buckets = request.buckets.clone();
-                buckets.sort_unstable();
-                buckets.dedup();
-                Some(ScanFilter { buckets, prefix: request.prefix.clone() })
+                (filter_of(&request), request.majority, range_of(&request)?)
             }
-            _ => None,
-        };
-        let has_leaves = protocol.supports(Feature::LeafDigests);
-        let (detail, leaves) = match &verb {
-            Verb::Records(request) if has_leaves => (ScanDetail::Versions, checked(&request.leaves)?),
-            Verb::Records(_) => (ScanDetail::Versions, Vec::new()),
-            Verb::Digests(request) if has_leaves && request.wants_leaf_digests => {
-                (ScanDetail::Leaves(()), Vec::new())
-            }
-            Verb::Digests(_) => (ScanDetail::Roots, Vec::new()),
-            _ if protocol.supports(Feature::KeyIndex) => (ScanDetail::Summaries(()), Vec::new()),
-            _ => (ScanDetail::Keys, Vec::new()),
-        };
-        let needs_majority =
-            matches!(&verb, Verb::Records(request) | Verb::Digests(request) if request.majority);
-        let (kind, (mut rest, mut remaining)) = match verb {
-            Verb::Scan(scan) => (RequestKind::Scan, of_range(partitions, scan)),
-            Verb::Records(request) => (RequestKind::Records, of_range(partitions, range_of(&request)?)),
-            Verb::Digests(request) => (RequestKind::Digests, of_range(partitions, range_of(&request)?)),
-            Verb::Keys(request) => (
-                RequestKind::Keys,
-                of_list(partitions, request.bucket, vec![request.partition], request.after, request.limit)?,
-            ),
-            Verb::Listing(request) => (
-                RequestKind::Listing,
-                of_list(partitions, request.bucket, request.partitions, request.after, request.limit)?,
-            ),
             _ => return Err(Failure::Malformed { reason: "not a listing request".to_owned() }),
         };
         rest.limit = rest.limit.clamp(1, KEYS_PAGE_MAX);
+        let covered = partitions.of(rest.first).0..=partitions.of(rest.last).0;
+        let mut remaining: VecDeque<_> =
+            covered.take(LISTING_PARTITIONS_MAX as usize).map(PartitionId).collect();
         remaining.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
         let is_at_end = remaining.is_empty();
-        let filter = filter
-            .unwrap_or_else(|| ScanFilter { buckets: vec![rest.bucket], prefix: take(&mut rest.prefix) });
-        let (rows, records, digests, leaf_digests) = Default::default();
+        let (keys, records, digests, leaf_digests) = Default::default();
         Ok(Self {
             kind,
             filter,
@@ -126,7 +95,7 @@ impl Page {
             needs_majority,
             remaining,
             partitions,
-            rows,
+            keys,
             records,
             digests,
             leaf_digests,
@@ -147,12 +116,10 @@ impl Page {
     /// Moves past a row, and lists it if it is live.
     pub(super) fn pass_row(&mut self, row: &Row, is_live: bool) {
         self.pass(row.token());
-        self.rest.seek = Some(row.key().clone());
-        self.has_progress = true;
         if is_live {
             self.rest.limit -= 1;
             self.bytes += row.key().as_bytes().len();
-            self.rows.push(row.clone());
+            self.keys.push(row.key().clone());
         }
     }
 
@@ -172,9 +139,8 @@ impl Page {
     pub(super) fn pass(&mut self, token: Token) {
         while self.remaining.front().is_some_and(|&partition| self.range_of(partition).last <= token) {
             self.remaining.pop_front();
-            self.has_progress = true;
         }
-        self.has_progress |= !self.kind.is_legacy();
+        self.has_progress = true;
         self.is_at_end = token >= self.rest.last;
         self.rest.first = Token(token.0.saturating_add(1));
     }
@@ -197,29 +163,14 @@ impl Page {
 
     /// Builds the response for the request type.
     pub(super) fn take_answer(&mut self) -> Answer {
-        let keys = |rows: &[Row]| rows.iter().map(|row| row.key().clone()).collect::<Vec<_>>();
-        let partition_of = |row: &Row| self.partitions.of(row.token());
-        let next = self.remaining.front().map(|&partition| {
-            let is_within = |key: &Key| self.partitions.of(Token::of(self.rest.bucket, key)) == partition;
-            (partition, self.rest.seek.clone().filter(is_within))
-        });
         let token = (!self.is_at_end).then_some(self.rest.first);
         match self.kind {
-            RequestKind::Scan => Answer::Scanned(ScanPage::new(keys(&self.rows), token)),
+            RequestKind::Scan => Answer::Scanned(ScanPage::new(take(&mut self.keys), token)),
             RequestKind::Records => Answer::Records(RecordPage::new(take(&mut self.records), token)),
             RequestKind::Digests => {
                 let mut page = DigestPage::new(take(&mut self.digests), token);
                 page.leaves = take(&mut self.leaf_digests);
                 Answer::Digests(page)
-            }
-            RequestKind::Keys => {
-                Answer::Keys(KeysPage { keys: keys(&self.rows), next: next.and_then(|(_, key)| key) })
-            }
-            RequestKind::Listing => {
-                let groups = self.rows.chunk_by(|left, right| partition_of(left) == partition_of(right));
-                let keys =
-                    groups.filter_map(|rows| Some((partition_of(rows.first()?), keys(rows)))).collect();
-                Answer::Listed(Listed { keys, unlisted: Vec::new(), next })
             }
         }
     }
@@ -233,9 +184,11 @@ fn checked(leaves: &[(u32, u32)]) -> Result<Vec<(u32, u32)>, Failure> {
     Err(Failure::Malformed { reason: format!("ranges of leaves must be ascending and below {LEAVES}") })
 }
 
-fn of_range(partitions: Partitions, scan: Scan) -> (Scan, VecDeque<PartitionId>) {
-    let covered = partitions.of(scan.first).0..=partitions.of(scan.last).0;
-    (scan, covered.take(LISTING_PARTITIONS_MAX as usize).map(PartitionId).collect())
+fn filter_of(request: &RecordScan) -> ScanFilter {
+    let mut buckets = request.buckets.clone();
+    buckets.sort_unstable();
+    buckets.dedup();
+    ScanFilter { buckets, prefix: request.prefix.clone() }
 }
 
 /// The range, limit and R of a request. The page's filter has its buckets.
@@ -249,30 +202,4 @@ fn range_of(request: &RecordScan) -> Result<Scan, Failure> {
     scan.limit = request.limit;
     scan.r = request.r;
     Ok(scan)
-}
-
-/// Translates a request that names its partitions.
-fn of_list(
-    partitions: Partitions,
-    bucket: BucketId,
-    list: Vec<PartitionId>,
-    after: Option<Key>,
-    limit: u32,
-) -> Result<(Scan, VecDeque<PartitionId>), Failure> {
-    if list.len() > LISTING_PARTITIONS_MAX as usize || !list.is_sorted() {
-        let reason =
-            format!("a listing takes at most {LISTING_PARTITIONS_MAX} partitions, in ascending order");
-        return Err(Failure::Malformed { reason });
-    }
-    let last = list.last().copied().unwrap_or(PartitionId(0));
-    let count = partitions.count();
-    if last.0 >= count {
-        return Err(Failure::Malformed {
-            reason: format!("there is no partition {last}; the ring has {count}"),
-        });
-    }
-    let mut scan = Scan::new(bucket).after(after);
-    scan.last = partitions.last_token(last);
-    scan.limit = limit;
-    Ok((scan, list.into()))
 }

@@ -88,7 +88,6 @@ impl Waiter {
         request: Request,
     ) -> Result<Self, Failure> {
         let state = view.state();
-        update::check_enabled(state)?;
         let quorums = convergent(view, &request.verb);
         let mut settings = Settings::of(state, row.bucket(), quorums.map_or_default(Overrides::from))?;
         let identity =

@@ -17,7 +17,7 @@ use dynamo_types::id::{Boot, Name, NodeId};
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
-use dynamo_types::wire::protocol::{InfoSince, MessageSince, Protocol};
+use dynamo_types::wire::protocol::Protocol;
 use dynamo_types::wire::rpc::{Request, Response};
 use dynamo_types::wire::vitals::Machine;
 use serde::{Deserialize, Serialize};
@@ -66,10 +66,8 @@ pub enum Body {
         /// The durability reached.
         durability: Durability,
         /// The replica's last-writer-wins stamp, if it is higher than the write's (rule P5).
-        #[serde(with = "InfoSince::<3>")]
         outranked_by: Option<Stamp>,
         /// The time spent in the store.
-        #[serde(with = "InfoSince::<3>")]
         disk_us: u32,
     },
     /// Rejects a write. Nothing was stored.
@@ -98,13 +96,10 @@ pub enum Body {
         /// The hash of the sender's record. A replica with the same record omits the value (rule P10).
         known: Option<RecordHash>,
         /// The read only polls for a change, and does not count as foreground load.
-        #[serde(with = "InfoSince::<3>")]
         is_poll: bool,
         /// The sender expects the value from a nearer replica, so [`Held::Digest`] is enough.
-        #[serde(with = "InfoSince::<3>")]
         wants_digest: bool,
         /// The sender's shortened Merkle leaf at the time of `known`. A replica with the same leaf need not read its record.
-        #[serde(with = "InfoSince::<4>")]
         known_leaf: Option<u64>,
     },
     /// The response to [`Body::Read`].
@@ -116,7 +111,6 @@ pub enum Body {
         /// The replica's purge epoch before the read.
         purge_epoch: u64,
         /// The time spent in the store.
-        #[serde(with = "InfoSince::<3>")]
         disk_us: u32,
     },
     /// Forwards a client request to its coordinator: an owner, or a fallback if no owner is reachable.
@@ -125,7 +119,6 @@ pub enum Body {
         /// Keeps the client's request id.
         request: Box<Request>,
         /// The sender's monotonic time, from which the request's timeout counts.
-        #[serde(with = "InfoSince::<5>")]
         sent_us: Option<u64>,
     },
     /// The response to [`Body::Forward`].
@@ -133,8 +126,9 @@ pub enum Body {
         op: OpId,
         response: Box<Response>,
     },
-    /// The probe before protocol 5. Answered by [`Body::Pong`].
+    /// Ignored. It must decode, because a node of release 0.7 sends it while its cluster's protocol is below 5.
     Ping,
+    /// Carries only its envelope, which announces the start or end of a drain.
     Pong,
     /// Starts a gossip round with a summary of the sender's knowledge.
     Digest(Box<Digest>),
@@ -152,7 +146,6 @@ pub enum Body {
         /// The receiver's highest boot number known to the sender, and the first incarnation id seen with it.
         your_incarnation: Option<(Boot, u64)>,
         /// Whether a receiver in another site should stay unready after its start.
-        #[serde(with = "InfoSince::<6>")]
         is_awaited: bool,
     },
     /// Tells the receiver that it is not a member as of this version of its own lineage.
@@ -173,33 +166,32 @@ pub enum Body {
     Purge(PurgeMessage),
     /// Describes the sender's machine, for diagnosing it when it is down. The daemon handles this, and the
     /// core ignores it.
-    Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
+    Machine(Box<Machine>),
     /// Like [`Body::Replicate`] with an encoded record. Sent to owners by puts and hinted handoff.
-    ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
+    ReplicateEncoded(ReplicateEncoded),
     /// Reads rows for a scan. Answered by [`Body::Scanned`] or [`Body::WrongPlacement`].
-    Scan(#[serde(with = "MessageSince::<3>")] Box<ScanRead>),
+    Scan(Box<ScanRead>),
     /// The rows of a scan, or the store's error.
-    Scanned(#[serde(with = "MessageSince::<3>")] (OpId, Result<Box<ScanBatch>, String>)),
+    Scanned((OpId, Result<Box<ScanBatch>, String>)),
     /// Requests the wall clock. Answered by [`Body::Clock`].
-    AskClock(#[serde(with = "MessageSince::<3>")] OpId),
+    AskClock(OpId),
     /// The sender's own wall clock, uncorrected.
-    Clock(#[serde(with = "MessageSince::<3>")] (OpId, Timestamp)),
+    Clock((OpId, Timestamp)),
     /// Requests the newest known metadata version. Answered by [`Body::Version`].
-    AskVersion(#[serde(with = "MessageSince::<3>")] OpId),
+    AskVersion(OpId),
     /// The response to [`Body::AskVersion`].
-    Version(#[serde(with = "MessageSince::<3>")] (OpId, KnownVersion)),
+    Version((OpId, KnownVersion)),
     /// A request of per-key consensus. Answered by [`Body::Voted`].
-    AskVote(#[serde(with = "MessageSince::<3>")] Box<VoteRequest>),
+    AskVote(Box<VoteRequest>),
     /// The response to [`Body::AskVote`].
-    Voted(#[serde(with = "MessageSince::<3>")] Box<VoteReply>),
+    Voted(Box<VoteReply>),
     /// Hands a partition's writes from one coordinator to another.
-    Turn(#[serde(with = "MessageSince::<4>")] Turn),
-    /// The sender's disk is slow, so other owners should coordinate for this many milliseconds. It is repeated while
-    /// that lasts. Only protocol 4 needs it.
-    SlowDisk(#[serde(with = "MessageSince::<4>")] u32),
+    Turn(Turn),
+    /// Ignored, like [`Body::Ping`].
+    SlowDisk(u32),
     /// A probe, with the sender's monotonic time in microseconds. Answered by [`Body::ProbeReply`].
-    Probe(#[serde(with = "MessageSince::<5>")] u64),
-    ProbeReply(#[serde(with = "MessageSince::<5>")] ProbeReply),
+    Probe(u64),
+    ProbeReply(ProbeReply),
 }
 
 /// Reports the delays that a probe does not meet itself.
@@ -216,12 +208,9 @@ pub struct ProbeReply {
     /// The near peer that the sender's own probes find slowest, if that is an outlier.
     pub outlier: Option<OutlierReport>,
     /// Whether the sender may have lost its votes on the cluster metadata (rule P12).
-    #[serde(with = "InfoSince::<7>")]
     pub lacks_votes: bool,
     /// Whether the sender has yet to confirm that it is still a member (rule P12).
-    #[serde(with = "InfoSince::<7>")]
     pub is_checking: bool,
-    #[serde(with = "InfoSince::<7>")]
     pub integrity: Integrity,
 }
 
@@ -264,7 +253,7 @@ pub struct Replicate {
     pub fallback_for: Option<NodeId>,
     /// The durability required before acknowledging.
     pub durability: Durability,
-    /// Whether the record contains every acknowledged write, and so may replace a corrupt row.
+    /// Always false. Protocol 7 has the field.
     pub refills: bool,
     /// The purge epoch of the record's source before it was read (rule P9).
     pub purge_epoch: u64,
@@ -296,7 +285,7 @@ pub enum Held {
     /// The read failed. This never counts towards a quorum.
     Unreadable,
     /// Only the record's hash. It counts once the coordinator has that record (rule P10).
-    Digest(#[serde(with = "MessageSince::<3>")] RecordHash),
+    Digest(RecordHash),
 }
 
 /// Determines which of a replica's responses count towards a read quorum (rule P7).
@@ -327,7 +316,6 @@ pub struct Digest {
     /// Recently seen waiting nodes, each with the milliseconds since it was seen.
     pub waiting: Vec<(NodeId, NodeInfo, u64)>,
     /// Members that advertise a different address than the metadata has.
-    #[serde(with = "InfoSince::<2>")]
     pub moved: Vec<(NodeId, SocketAddr)>,
 }
 
@@ -340,8 +328,7 @@ pub struct NodeInfo {
     pub zone: Name,
     /// Its storage usage, once known.
     pub load: Option<Load>,
-    /// Its release. `None` if this node, or one that relayed the description, is too old to report it.
-    #[serde(with = "InfoSince::<2>")]
+    /// Its release.
     pub program: Option<Program>,
 }
 
@@ -458,7 +445,6 @@ pub enum AntiEntropyMessage {
         /// Each partition with the requester's root and purge epoch.
         roots: Vec<(PartitionId, u128, u64)>,
         /// Whether this is a transfer for a ring change. When N changes, owners that stay also run one.
-        #[serde(with = "InfoSince::<3>")]
         is_fill: bool,
     },
     /// The response to [`AntiEntropyMessage::Roots`].
@@ -472,8 +458,7 @@ pub enum AntiEntropyMessage {
         absent: Vec<PartitionId>,
         /// The responder's purge epochs for the other partitions, where they differ from the requester's.
         epochs: Vec<(PartitionId, u64)>,
-        /// Whether the responder supports [`AntiEntropyMessage::Stream`].
-        #[serde(with = "InfoSince::<3>")]
+        /// Always true. A requester of release 0.7 sends no [`AntiEntropyMessage::Stream`] otherwise.
         streams: bool,
     },
     /// Compares one level of the Merkle tree. Answered by [`AntiEntropyMessage::SumsReply`].
@@ -532,8 +517,8 @@ pub enum AntiEntropyMessage {
         partitions: Vec<PartitionId>,
     },
     /// Requests a page of streamed records. Answered by [`AntiEntropyMessage::Page`].
-    Stream(#[serde(with = "MessageSince::<3>")] Box<StreamRequest>),
-    Page(#[serde(with = "MessageSince::<3>")] Box<StreamReply>),
+    Stream(Box<StreamRequest>),
+    Page(Box<StreamReply>),
 }
 
 /// The messages by which waiting nodes agree on the first metadata version. `op` is always the initiator's.
@@ -549,7 +534,6 @@ pub enum BootstrapMessage {
     Waiting {
         op: OpId,
         /// The newest protocol that it supports.
-        #[serde(with = "InfoSince::<2>")]
         speaks: Protocol,
     },
     /// Delivers the first version once all nodes have promised. Answered by [`BootstrapMessage::Adopted`] or

@@ -1,7 +1,6 @@
 //! The messages between the coordinator of a scan and the other members (rule P16).
 
 use dynamo_types::token::{PartitionId, Token};
-use dynamo_types::wire::protocol::{DemandSince, MessageSince};
 use serde::{Deserialize, Serialize};
 
 use super::ReadValidity;
@@ -24,10 +23,8 @@ pub struct ScanRead {
     /// The read may stop after this many live keys, or this many hints of any kind.
     pub limit: u32,
     /// Only objects in these ascending, inclusive ranges of Merkle leaves; empty means all.
-    #[serde(with = "DemandSince::<4>")]
     pub leaves: Vec<(u32, u32)>,
     /// The keys whose summaries were not enough, in ascending order. They are sent as for [`ScanDetail::Keys`].
-    #[serde(with = "DemandSince::<4>")]
     pub disputed: Vec<Token>,
 }
 
@@ -43,9 +40,9 @@ pub enum ScanDetail {
     /// The Merkle root of each partition instead of its objects. Hints are sent as for `Keys`.
     Roots,
     /// Summaries instead of objects. Hints are sent as for `Keys`.
-    Summaries(#[serde(with = "MessageSince::<4>")] ()),
+    Summaries,
     /// Like `Roots`, with the Merkle leaves.
-    Leaves(#[serde(with = "MessageSince::<4>")] ()),
+    Leaves,
 }
 
 /// Which rows a [`ScanRead`] wants.
@@ -77,10 +74,8 @@ pub struct ScanBatch {
     /// The node's status in each partition that it was asked for.
     pub partitions: Vec<ReplicaStatus>,
     /// The rows that are not among the entries, in token order.
-    #[serde(with = "DemandSince::<4>")]
     pub summaries: Vec<(Row, Summary)>,
     /// The shortened Merkle leaves that are not zero, in order.
-    #[serde(with = "DemandSince::<4>")]
     pub leaves: Vec<(u32, u64)>,
 }
 

@@ -132,13 +132,11 @@ impl Replicas {
 
     fn settle_votes(&mut self, state: &ClusterState, partition: PartitionId) {
         let Some(evidence) = self.evidence.get(&partition) else { return };
-        // Only catching up shows that metadata without consensus is not just stale.
         if self.state(partition).is_behind() {
             return;
         }
         let is_checked_by = |member| self.peers.is_checked_by(state, member);
-        if !state.has_consensus()
-            || evidence.has_all_votes(self.subject(state, partition), is_checked_by)
+        if evidence.has_all_votes(self.subject(state, partition), is_checked_by)
             || (flaw!(self, votes_after_one_peer) && evidence.peers().next().is_some())
         {
             self.apply(partition, Event::RecoverVotes);

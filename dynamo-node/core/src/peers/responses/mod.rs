@@ -120,7 +120,7 @@ impl Responses {
         &mut self,
         node: NodeId,
         now: Instant,
-        sent: Option<Instant>,
+        sent: Instant,
         (round_trip_ms, queue_ms): (u64, u64),
     ) -> Option<bool> {
         let record = self.records.get_mut(&node)?;

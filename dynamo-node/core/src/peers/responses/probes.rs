@@ -85,10 +85,8 @@ impl Probes {
         self.0.front().copied()
     }
 
-    /// Ends a probe and all earlier ones. Returns when it was sent, or `None` if it was not awaited. A reply that does
-    /// not identify its probe ends them all.
-    pub(super) fn answered(&mut self, sent: Option<Instant>) -> Option<Instant> {
-        let Some(sent) = sent else { return self.0.drain(..).next() };
+    /// Ends a probe and all earlier ones. Returns when it was sent, or `None` if it was not awaited.
+    pub(super) fn answered(&mut self, sent: Instant) -> Option<Instant> {
         let position = self.0.binary_search(&sent).ok()?;
         self.0.drain(..=position).next_back()
     }

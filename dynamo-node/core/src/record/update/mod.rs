@@ -14,8 +14,6 @@ use dynamo_types::wire::update::{
     Contents, OPERATIONS_MAX, Operation, OperationError, Output, Update, Updated, Version,
 };
 
-use crate::metadata::ClusterState;
-
 /// The values of one update, and those of its results, may total this much more than one value. That keeps both within a frame.
 const EXTRA_BYTES_MAX: u64 = 16 << 10;
 
@@ -41,13 +39,6 @@ pub struct Evaluation {
     pub updated: Updated,
     /// What to write, if anything.
     pub change: Option<Change>,
-}
-
-/// Rejects updates while a member may not understand them.
-pub fn check_enabled(state: &ClusterState) -> Result<(), Failure> {
-    let reason = "conditional writes are disabled until the cluster's upgrade is finished, and so are counters, \
-                  sets and maps; nothing was written: upgrade every node, then run `dynamo-ctl upgrade finish`";
-    if state.has_consensus() { Ok(()) } else { Err(Failure::Refused { reason: reason.to_owned() }) }
 }
 
 /// Rejects an update that is too large, whatever the key holds.

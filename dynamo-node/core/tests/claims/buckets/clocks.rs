@@ -34,9 +34,9 @@ fn client_time_is_clamped_to_the_maximum_skew() {
     }
 }
 
-/// These clients do not know of second rounds, so the coordinator runs them.
+/// The request leaves its stamp to the coordinator, which then runs the second round.
 #[test]
-fn a_later_write_of_an_old_client_beats_one_from_a_clock_ahead() {
+fn a_later_unstamped_write_beats_one_from_a_clock_ahead() {
     let mut fixture = lww_cluster(3);
     fixture.client_skew_ms = YEAR_MS;
     fixture.put(1, "page", "ahead");

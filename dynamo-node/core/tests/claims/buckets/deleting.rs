@@ -2,9 +2,8 @@
 
 use dynamo_core::interface::message::Body;
 use dynamo_types::error::Failure;
-use dynamo_types::token::PartitionId;
-use dynamo_types::wire::client::Keys;
 use dynamo_types::wire::rpc::Verb;
+use dynamo_types::wire::scan::Scan;
 use dynamo_types::wire::settings::BucketConfigPatch;
 
 use super::{delete, left, use_bucket};
@@ -78,9 +77,8 @@ fn requests_to_a_deleted_bucket_fail_immediately() {
         assert_eq!(get.unwrap_err(), Failure::UnknownBucket, "through node {node}");
         let put = fixture.put_with(node, "key-1", Some("again"), &RequestOptions::default());
         assert_eq!(put.unwrap_err(), Failure::UnknownBucket);
-        let keys = Keys { bucket: carts, partition: PartitionId(0), after: None, limit: 10 };
         assert_eq!(
-            fixture.ask_within(4_000, node, None, Verb::Keys(keys)).unwrap_err(),
+            fixture.ask_within(4_000, node, None, Verb::Scan(Scan::new(carts))).unwrap_err(),
             Failure::UnknownBucket
         );
     }

@@ -12,7 +12,6 @@ use dynamo_types::key::Value;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::wire::admin::BucketExpects;
-use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Request, Verb};
@@ -233,11 +232,4 @@ fn an_update_does_not_undo_a_concurrent_plain_delete() {
     fixture.is_lost = |_| false;
     assert_eq!(sum(&mut fixture, call), Ok(8));
     assert_eq!(fixture.get(3, KEY), ["-"]);
-}
-
-#[test]
-fn before_the_upgrade_is_finished_the_error_says_what_to_do() {
-    let mut fixture = Fixture::of_release(Program::first());
-    assert!(increment(&mut fixture, 1).unwrap_err().to_string().contains("`dynamo-ctl upgrade finish`"));
-    assert!((1..=3).all(|node| fixture.objects(node) == 0));
 }
