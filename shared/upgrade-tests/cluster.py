@@ -15,6 +15,7 @@ PROGRAMS = ("dynamo-node", "dynamo-ctl", "dynamo-top")
 
 # Only a hang should reach it, however busy the machine is.
 TIMEOUT_SECONDS = 300
+TIMEOUT = f"--timeout={TIMEOUT_SECONDS}s"
 
 HEALTHY = '.health == "healthy"'
 
@@ -107,11 +108,11 @@ class Cluster:
         return Cluster(programs, self.home, self.nodes)
 
     def ctl(self, *words: str | Path, stdin: str = "") -> str:
-        return run(self.programs / "dynamo-ctl", *words, f"--timeout={TIMEOUT_SECONDS}s", env=self.env, stdin=stdin)
+        return run(self.programs / "dynamo-ctl", TIMEOUT, *words, env=self.env, stdin=stdin)
 
     def ctl_error(self, status: int, *words: str | Path) -> str:
         """Runs a command that must exit with this status."""
-        done = attempt(self.programs / "dynamo-ctl", *words, f"--timeout={TIMEOUT_SECONDS}s", env=self.env)
+        done = attempt(self.programs / "dynamo-ctl", TIMEOUT, *words, env=self.env)
         require_equal(f"the exit status of {words}, which printed {done.stderr!r},", done.returncode, status)
         return done.stderr
 

@@ -15,8 +15,9 @@ unfinished   Created by 0.3, and then run by this release without `upgrade finis
 import json
 import re
 import threading
+import tomllib
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from cluster import (
@@ -37,18 +38,19 @@ from records import compare, export, read_xz, records, values
 HINTS_DELIVERED = f"{HEALTHY} and all(.items[]; .hints == 0)"
 THREE_CAUGHT_UP = "[.items[] | select(.partitions_uncompared == 0)] | length == 3"
 
-PORT_LOCKS: dict[str, threading.Lock] = {}
+PORT_LOCKS: dict[int, threading.Lock] = {}
 
 
 @contextmanager
 def unpacked(fixtures: Path, programs: Path) -> Iterator[Cluster]:
-    """Waits for any other fixture that has the same ports."""
-    ports = re.findall(r"(?m)^ports = .*", run("tar", "-xJOf", fixtures / "data.tar.xz", "cluster/dev.toml"))[0]
-    with PORT_LOCKS.setdefault(ports, threading.Lock()), empty_home(programs) as cluster:
+    """Waits for any other fixture that has the same ports. They stay locked until its nodes have been killed."""
+    with ExitStack() as held, empty_home(programs) as cluster:
         run("tar", "-C", cluster.home, "-xJf", fixtures / "data.tar.xz")
         for config in cluster.home.rglob("*.toml"):
             config.write_text(re.sub(r'"/[^"]*?/cluster/', f'"{cluster.home}/cluster/', config.read_text()))
         create_keys(cluster.home / "cluster")
+        first_port = tomllib.loads((cluster.home / "cluster/dev.toml").read_text())["ports"][0]
+        held.enter_context(PORT_LOCKS.setdefault(first_port, threading.Lock()))
         yield cluster
 
 
@@ -128,10 +130,10 @@ def read_by_key(fixtures: Path, cluster: Cluster) -> None:
     """This cluster has a bucket with W=1, so no replica catches up while an owner is down, and an export fails."""
     stored = [line for line in records(read_xz(fixtures / "records.jsonl.xz")) if line["bucket"] == "default"]
     siblings = {line["key"]["utf8"]: line["siblings"] for line in stored if "utf8" in line["key"]}
-    get: list[str | Path] = [cluster.programs / "dynamo-ctl", "get", "--all", next(iter(siblings))]
+    get: list[str | Path] = [cluster.programs / "dynamo-ctl", "get", "cart:1"]
     wait_until("the majority serves", lambda: attempt(*get, env=cluster.env).returncode == 0)
-    replies = map(json.loads, cluster.ctl("get", "--all", "-o", "jsonl", *siblings).splitlines())
-    found = {f"{reply['key']['utf8']} {one.get('value')}" for reply in replies for one in reply["items"]}
+    replies = cluster.ctl("get", "--jq", "[.key.utf8, [.items[].value]] | tojson", "--", *siblings)
+    found = {f"{key} {value}" for key, of in map(json.loads, replies.splitlines()) for value in of}
     require_all("values", {f"{key} {one.get('value')}" for key, of in siblings.items() for one in of}, found)
 
 
