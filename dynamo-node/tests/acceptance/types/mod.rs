@@ -40,7 +40,7 @@ fn await_converged<'a>(fixture: &Fixture, keys: impl IntoIterator<Item = &'a Key
         let mut last = None;
         let has_converged = await_until(TIMEOUT, || {
             let inspection = last.insert(fixture.runtime.block_on(dynamo_ops::trace::inspect(
-                client,
+                &client,
                 &fixture.bucket,
                 key,
                 None,
