@@ -65,13 +65,7 @@ struct Node {
 impl Observer {
     /// Streams the matching keys from the conflict indexes of `nodes`, which are paged concurrently.
     ///
-    /// Every node starts at `query.after`, and `query.limit` is the page size.
-    pub fn conflicts_of_all(&self, nodes: &[SocketAddr], query: &ConflictsAsked) -> ConflictStream {
-        let nodes: Vec<_> = nodes.iter().map(|&address| (address, self.channel.timeout)).collect();
-        self.conflicts_of_each(&nodes, query)
-    }
-
-    /// Like [`Self::conflicts_of_all`], with a per-node timeout for each page.
+    /// Every node starts at `query.after`, and `query.limit` is the page size. A node's timeout applies to each page.
     pub fn conflicts_of_each(
         &self,
         nodes: &[(SocketAddr, Duration)],
@@ -222,6 +216,12 @@ mod tests {
         ConflictsPage { conflicts, next, uncompared: 0 }
     }
 
+    fn stream(observer: &Observer, query: &ConflictsAsked) -> ConflictStream {
+        let nodes: Vec<_> =
+            observer.addresses().iter().map(|&node| (node, Duration::from_secs(30))).collect();
+        observer.conflicts_of_each(&nodes, query)
+    }
+
     async fn all(stream: &mut ConflictStream) -> Vec<KnownConflict> {
         let mut all = Vec::new();
         while let Some(next) = stream.next().await {
@@ -245,7 +245,7 @@ mod tests {
         let observer = fixture.observer().await;
         // Small pages, so that the nodes' page boundaries differ.
         let query = ConflictsAsked { limit: 2, ..ConflictsAsked::all() };
-        let mut stream = observer.conflicts_of_all(observer.addresses(), &query);
+        let mut stream = stream(&observer, &query);
         let found = all(&mut stream).await;
         assert_eq!(found.iter().map(|conflict| conflict.key.clone()).collect::<Vec<_>>(), keys);
         assert_eq!(found[0].known, [(0, note(2)), (1, note(3))]);
@@ -270,7 +270,7 @@ mod tests {
         });
         let observer = fixture.observer().await;
         let query = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
-        let mut stream = observer.conflicts_of_all(observer.addresses(), &query);
+        let mut stream = stream(&observer, &query);
         assert_eq!(all(&mut stream).await.len(), 2, "the page before, and the one that gets no further");
         let ended = stream.end();
         assert!(matches!(&ended[0].uncompared, Err(error) if error.failure().is_some()), "{ended:?}");

@@ -15,9 +15,8 @@ use dynamo_types::wire::Plane;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, RingView, Status};
 use dynamo_types::wire::control::{FromReport, Query, Report};
 use dynamo_types::wire::operation::Transfer;
-use dynamo_types::wire::plan::{Change, Objective, Plan, Proposal};
+use dynamo_types::wire::plan::{Objective, Proposal};
 use dynamo_types::wire::repair::{QuarantinePage, RepairStatus};
-use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
 use dynamo_types::wire::status::{Liveness, Whoami};
 use dynamo_types::wire::telemetry::{Page, Since};
 use futures_util::future::join_all;
@@ -33,7 +32,7 @@ const FAILOVER_DELAY: Duration = Duration::from_secs(1);
 /// A read-only client for node and cluster status. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Observer {
-    pub(crate) channel: Channel,
+    channel: Channel,
 }
 
 /// The result from each of several nodes, in input order.
@@ -111,11 +110,6 @@ impl Observer {
         self.fetch_all(addresses, &Query::Whoami).await
     }
 
-    /// The cluster metadata of these nodes, queried in parallel.
-    pub async fn map_of_all(&self, addresses: &[SocketAddr]) -> Answers<ClusterMap> {
-        self.fetch_all(addresses, &Query::Map).await
-    }
-
     /// The cluster metadata from the first seed to return it. Seeds are queried in parallel.
     ///
     /// If none has any, fails with [`dynamo_types::error::Failure::Waiting`] if a reachable seed has not joined a
@@ -183,33 +177,6 @@ impl Observer {
         self.fetch_any(addresses, &Query::Ring).await
     }
 
-    /// Previews a plan of the staged changes plus these, on the first node that responds. A rejection is
-    /// final.
-    pub async fn plan_of_any(
-        &self,
-        addresses: &[SocketAddr],
-        changes: Vec<Change>,
-    ) -> Result<Plan, ClientError> {
-        self.fetch_any(addresses, &Query::Plan(PlanQuery::new(changes, None))).await
-    }
-
-    /// Like [`Self::plan_of_any`], but can override the staged replication factor.
-    pub async fn preview_of_any(
-        &self,
-        addresses: &[SocketAddr],
-        query: PlanQuery,
-    ) -> Result<Plan, ClientError> {
-        self.fetch_any(addresses, &Query::Plan(query)).await
-    }
-
-    /// The replication factor and its changes, from the first node that responds.
-    pub async fn replication_of_any(
-        &self,
-        addresses: &[SocketAddr],
-    ) -> Result<ReplicationReport, ClientError> {
-        self.fetch_any(addresses, &Query::Replication).await
-    }
-
     /// Rebalancing proposals that move at most `moves_max` replicas, from the first node that responds.
     pub async fn proposals_of_any(
         &self,
@@ -243,6 +210,7 @@ impl Observer {
 
 /// Queries that return the contents of the expected [`Report`].
 impl Observer {
+    /// Queries one node.
     pub async fn fetch<T: FromReport>(&self, address: SocketAddr, query: &Query) -> Result<T, ClientError> {
         self.channel.query(address, query).await.map_err(|failed| failed.into_error(false))
     }
@@ -357,7 +325,7 @@ mod tests {
                 observer.find_map().await.err(),
                 observer.newest_cluster(nodes).await.err(),
                 observer.ring_of_any(nodes).await.err(),
-                observer.map_of_all(nodes).await.remove(0).1.err(),
+                observer.whoami_of_all(nodes).await.remove(0).1.err(),
             ]
         });
         assert_eq!(errors.await.unwrap().map(|error| error.unwrap().code()), ["waiting"; 4]);
@@ -395,11 +363,11 @@ mod tests {
             }
         });
         let observer = fixture.observer().await;
-        let error = observer.plan_of_any(observer.addresses(), Vec::new()).await.unwrap_err();
+        let error = observer.ring_of_any(observer.addresses()).await.unwrap_err();
         assert_eq!(error.to_string(), "no such zone");
         assert_eq!(*asked.lock().unwrap(), [0, 1, 2]);
         let first = &observer.addresses()[2..];
-        assert_eq!(observer.plan_of_any(first, Vec::new()).await.unwrap_err().to_string(), "no such zone");
+        assert_eq!(observer.ring_of_any(first).await.unwrap_err().to_string(), "no such zone");
         assert_eq!(asked.lock().unwrap().len(), 4);
     }
 
@@ -430,7 +398,7 @@ mod tests {
         let error = observer.find_map().await.unwrap_err();
         assert_eq!(error.code(), "waiting");
         // Open all connections first, so that only the unresponsive node hits the short timeout.
-        assert_eq!(observer.map_of_all(observer.addresses()).await.len(), 3);
+        assert_eq!(observer.repair_of_all(observer.addresses()).await.len(), 3);
         let observer = observer.with_timeout(Duration::from_secs(1));
         let answers = observer.whoami_of_all(observer.addresses()).await;
         let names: Vec<Option<String>> = answers

@@ -21,7 +21,7 @@ pub struct Observation<'a> {
     pub zone: &'a Name,
     /// Whether it serves requests.
     pub is_up: bool,
-    /// Its links. Nodes before release 0.3 report none.
+    /// Its links. Old recordings have none.
     pub links: &'a [PeerLink],
     /// The state in its latest telemetry sample.
     pub state: Option<&'a StateSample>,

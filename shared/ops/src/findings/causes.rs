@@ -126,6 +126,7 @@ mod tests {
             node,
             file,
             until_ms,
+            validity: None,
             authority: None,
             revoked: None,
         });

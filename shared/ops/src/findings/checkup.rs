@@ -10,7 +10,7 @@ use super::background::Activity;
 pub use super::rules::changes::{add_changes, wants_changes};
 pub use super::rules::restart::excuse_restart;
 
-/// The results for a cluster. A node is missing where it did not respond, or its release or the caller's role
+/// The results for a cluster. A node is missing where it did not respond, or the caller's role
 /// does not allow the query, or it is in `unanswered`.
 #[derive(Debug, Clone, Default)]
 pub struct Checkup {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use dynamo_types::id::Name;
 use dynamo_types::wire::cluster::Revoked;
+use dynamo_types::wire::node::ValidityPeriod;
 use dynamo_types::wire::telemetry::Sample;
 use dynamo_types::wire::vitals::{DiskReading, Machine};
 
@@ -100,6 +101,8 @@ pub struct CertificateFacts {
     /// The expiry, in Unix milliseconds. `None` if the observer rejected the certificate as expired or not
     /// yet valid.
     pub until_ms: Option<u64>,
+    /// The whole validity period, for a certificate of the profile.
+    pub validity: Option<ValidityPeriod>,
     /// The name of the issuing CA, if known.
     pub authority: Option<String>,
     /// The revocation, if the certificate is revoked.

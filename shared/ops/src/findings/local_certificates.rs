@@ -9,6 +9,7 @@ use dynamo_files::host_name;
 use dynamo_transport::Identity;
 use dynamo_transport::authority::AuthorityInfo;
 use dynamo_types::id::{Name, NodeId};
+use dynamo_types::wire::node::ValidityPeriod;
 use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::{AuthorityFacts, CertificateFacts, Viewpoint};
@@ -23,13 +24,15 @@ impl Viewpoint {
         let roles = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
         let own = |(role, pair): (&str, &Option<Pair>)| {
             let file = pair.as_ref()?.cert.clone();
-            let CertificateSummary { issuer, until_ms, .. } = identity(&file)?.summary();
+            let identity = identity(&file)?;
+            let CertificateSummary { issuer, until_ms, .. } = identity.summary();
             let whose = format!("the {role} in profile {name}");
             Some(CertificateFacts {
                 whose,
                 node: None,
                 file,
                 until_ms: Some(until_ms),
+                validity: Some(ValidityPeriod::from_seconds(identity.not_before, identity.not_after)),
                 authority: Some(issuer),
                 revoked: None,
             })

@@ -73,7 +73,6 @@ pub(crate) fn healthy() -> ClusterSnapshot {
         nodes: (1..=4).map(node).collect(),
         waiting: Vec::new(),
         former: Vec::new(),
-        local_validity: std::collections::BTreeMap::new(),
         operation: None,
         operation_ended_ms: None,
         is_paused: false,

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
-use std::path::PathBuf;
 
 use dynamo_types::id::{BucketId, Name, NodeId};
 use dynamo_types::map::Bucket;
@@ -11,7 +10,7 @@ use dynamo_types::token::PartitionId;
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::clients::ClientsReport;
 use dynamo_types::wire::cluster::{PartitionView, Program, Revoked, Status};
-use dynamo_types::wire::node::{NodeReport, PeerLink, ValidityPeriod};
+use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::operation::{Operation, Transfer};
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::repair::RepairStatus;
@@ -65,8 +64,6 @@ pub struct ClusterSnapshot {
     pub is_paused: bool,
     /// The certificates whose expiry is known.
     pub certificates: Vec<CertificateFacts>,
-    /// The validity of the certificates in local files.
-    pub(crate) local_validity: BTreeMap<PathBuf, ValidityPeriod>,
     /// The CAs that the observer trusts.
     pub authorities: Vec<AuthorityFacts>,
     /// The protocol version that every member must support.
@@ -136,7 +133,7 @@ pub struct Observed {
     pub recent: Recent,
     /// The node's clients, with times on the node's clock.
     pub clients: Option<ClientsReport>,
-    /// The outcomes of its clients' requests in the last minute, from protocol 7.
+    /// The outcomes of its clients' requests in the last minute.
     pub(crate) service: Option<ServiceReport>,
     /// Known if the round trip of the status was timed.
     pub(crate) clock_offset: Option<Offset>,

@@ -107,7 +107,7 @@ async fn fetch(observer: &Observer, Request { address, topic, queries }: &Reques
                     return Ok(observer.query(*address, &Query::Whoami).await.into_iter().collect());
                 }
                 (Topic::MemberDetails | Topic::ClusterDetails, Some(_)) => {}
-                // The node is silent or too old, so the other queries would fail too.
+                // The node is silent, so the other queries would fail too.
                 _ => break,
             },
         }

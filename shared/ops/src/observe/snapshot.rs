@@ -1,11 +1,9 @@
 //! Builds a [`ClusterSnapshot`] from the latest reports.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use dynamo_transport::Identity;
 use dynamo_types::id::Name;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, Status};
-use dynamo_types::wire::node::ValidityPeriod;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::replication::ReplicationReport;
 
@@ -98,10 +96,6 @@ impl Collector {
             operation: operation.cloned(),
             operation_ended_ms: view.operations.iter().filter_map(|operation| operation.ended_ms).max(),
             is_paused: view.limits.is_paused,
-            local_validity: certificates
-                .iter()
-                .filter_map(|local| Some((local.file.clone(), validity(&local.file)?)))
-                .collect(),
             certificates,
             authorities: viewpoint.authorities.clone(),
             protocol: view.protocol,
@@ -217,6 +211,7 @@ impl Collector {
             node: Some(node.name.clone()),
             file: issued.map(|(file, _)| file.clone()).or(here).unwrap_or_default(),
             until_ms: Some(known.until_ms).filter(|until_ms| *until_ms > 0),
+            validity: None,
             authority: Some(known.issuer.clone()).filter(|issuer| !issuer.is_empty()),
             revoked: view.revoked.iter().find(|revoked| revoked.serial == known.serial).cloned(),
         })
@@ -233,13 +228,6 @@ fn unstaged(view: &ClusterView, node: &NodeView) -> Option<Name> {
     let same_name =
         view.nodes.iter().filter(|other| other.status == Status::Waiting && other.name == node.name);
     (!is_staged).then(|| if same_name.count() > 1 { id } else { node.name.clone() })
-}
-
-/// Read from the file, because the released `CertificateFacts` cannot gain a field.
-fn validity(file: &Path) -> Option<ValidityPeriod> {
-    let identity =
-        Identity::from_pem(&dynamo_transport::read_pem(file.is_file().then_some(file)?).ok()?).ok()?;
-    Some(ValidityPeriod::from_seconds(identity.not_before, identity.not_after))
 }
 
 fn valid<T>(now_ms: u64, entry: Option<&(u64, T)>) -> Option<&(u64, T)> {

@@ -24,7 +24,7 @@ use crate::findings::{Observed, clocks};
 const STATUS_STALE_MS: u64 = 1_500;
 
 /// One hour of ten-second samples, for the disk trend of nodes that report no vitals.
-pub(super) const DISK_SAMPLES: u32 = 360;
+const DISK_SAMPLES: u32 = 360;
 
 /// A report and its arrival time.
 pub(super) type Dated<T> = Option<(u64, T)>;
@@ -41,7 +41,7 @@ pub struct Source {
     pub(super) answered_ms: Option<u64>,
     pub(super) silence: Option<Silence>,
     pub(super) machine: Option<Machine>,
-    /// The certificate from the handshake. Fetched only from releases that report no vitals.
+    /// The certificate from the handshake. Fetched only from a node that reports no status.
     pub(super) certificate: Option<CertificateSummary>,
     /// From its last status, if that round trip was timed.
     pub(super) clock_offset: Option<Offset>,

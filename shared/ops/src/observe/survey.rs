@@ -16,7 +16,6 @@ use futures_util::future::join_all;
 
 use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS, SERVICE};
 use super::schedule::telemetry;
-use super::source::DISK_SAMPLES;
 use super::{Collector, NOTICED_MS};
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::poll;
@@ -60,12 +59,10 @@ impl Collector {
         for (address, status) in statuses.iter().filter(|(_, status)| !is_unresponsive(status)) {
             let seconds = telemetry(Resolution::Second, Start::Newest(PRESENT_SECONDS));
             state.extend([Query::Status, Query::Repair, SERVICE, seconds].map(|query| (*address, query)));
-            match status {
-                Ok(_) => details.extend(MEMBER_DETAILS.iter().map(|query| (*address, query.clone()))),
-                Err(_) => state.push((*address, Query::Whoami)),
-            }
-            if !status.as_ref().is_ok_and(|status| status.vitals.is_some()) {
-                state.push((*address, telemetry(Resolution::Ten, Start::Newest(DISK_SAMPLES))));
+            if status.is_ok() {
+                details.extend(MEMBER_DETAILS.iter().map(|query| (*address, query.clone())));
+            } else {
+                state.push((*address, Query::Whoami));
                 if let Some(identity) = observer.identity(*address).await {
                     self.record_certificate(*address, identity.summary());
                 }

@@ -104,6 +104,7 @@ mod tests {
             node: Some(name(node)),
             file: format!("node-{node}/node-{node}.pem").into(),
             until_ms: Some(NOON_MS + 300 * DAY_MS),
+            validity: None,
             authority: Some(authority.into()),
             revoked: None,
         }

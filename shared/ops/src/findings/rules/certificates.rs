@@ -146,7 +146,7 @@ fn expiry(
 /// A node that is down is assumed to have the longest lifetime among its peers.
 fn validity(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> Option<ValidityPeriod> {
     let Some(node) = owner(snapshot, certificate) else {
-        return snapshot.local_validity.get(&certificate.file).copied();
+        return certificate.validity;
     };
     match &node.observed {
         Ok(report) => report.certificate,
@@ -233,6 +233,7 @@ mod tests {
                 node: Some("node-1".parse().unwrap()),
                 file: "/c/n/node.pem".into(),
                 until_ms: None,
+                validity: None,
                 authority: None,
                 revoked: None,
             }];
@@ -265,6 +266,7 @@ mod tests {
             node: Some("node-1".parse().unwrap()),
             file: "node-1/node-1.pem".into(),
             until_ms: Some(NOON_MS + days * DAY_MS),
+            validity: None,
             authority: None,
             revoked: None,
         };

@@ -90,8 +90,7 @@ fn siblings(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let holders = snapshot.responding().filter(|(_, report)| report.store.conflicts > 0);
     let by: Vec<String> =
         holders.map(|(node, report)| format!("{} on {}", report.store.conflicts, node.name)).collect();
-    // Fall back to the counters: a node with very many conflicts is slow to identify the key, and older
-    // releases never do.
+    // Fall back to the counters: a node with very many conflicts is slow to identify the key.
     let is_unnamed = !findings.iter().any(|finding| finding.code == Check::SiblingLimit);
     let refusing =
         reports().filter(|report| is_unnamed && (report.vitals.is_none() || report.store.conflicts > 1_000));

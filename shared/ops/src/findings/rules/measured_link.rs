@@ -1,4 +1,4 @@
-//! The links between members, as measured at one end. Nodes before release 0.3 measure none.
+//! The links between members, as measured at one end. Old recordings have no measurements.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

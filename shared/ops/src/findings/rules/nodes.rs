@@ -392,6 +392,7 @@ mod tests {
             node: Some("node-3".parse().unwrap()),
             file: "node-3/node-3.pem".into(),
             until_ms: Some(u64::MAX),
+            validity: None,
             authority: None,
             revoked: Some(Revoked {
                 serial: "5e".into(),

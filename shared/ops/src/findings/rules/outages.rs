@@ -106,7 +106,7 @@ fn flapping(snapshot: &ClusterSnapshot, node: &Member, series: Series) -> Diagno
 fn crash_loop(snapshot: &ClusterSnapshot, node: &Member) -> Option<Diagnosis> {
     let name = &node.name;
     let criteria = &snapshot.criteria;
-    // Nodes of release 0.2 report crashes only as episodes.
+    // Recordings of release 0.2 have crashes only as episodes.
     let crash = EpisodeKind::Restart { node: node.node, was_stopped: false };
     let episodes = snapshot.responding().filter_map(|(_, reporter)| {
         let crashes = reporter.episodes().filter(|episode| episode.kind == crash);

@@ -92,7 +92,7 @@ pub(super) struct Schedule {
 #[derive(Debug, Default)]
 struct Progress {
     is_backfilled: bool,
-    /// Releases before 0.3 report none.
+    /// Whether it answered the last request for details.
     has_details: bool,
     conflicts_cursor: Option<(BucketId, Key)>,
     slow_cursor: u64,
