@@ -15,7 +15,6 @@
 //! `write`, `usage`. The upper five share `StoreState`. See `shared/docs/internals/storage.md`.
 
 mod compaction;
-mod compat;
 mod completion;
 mod config;
 mod datadir;

@@ -4,6 +4,7 @@
 
 mod copy_detection;
 pub(super) mod lock;
+mod migration;
 pub(super) mod reserve;
 pub(super) mod salvage;
 pub(super) mod unrecovered;
@@ -19,11 +20,11 @@ use dynamo_files::Writers;
 use dynamo_types::id::{Boot, ClusterId, NodeId};
 use dynamo_types::wire::Protocol;
 
-use super::compat::{format_of, is_other_format};
 use super::engine::EngineError;
 use super::error::OpenError;
 use super::format::encoding;
 use lock::Lock;
+use migration::{format_of, is_other_format};
 use salvage::Salvage;
 use watermark::{SyncWatermark, Watermark};
 
@@ -69,34 +70,16 @@ impl DataDir {
             return Ok(directory);
         } else {
             directory.check_empty()?;
+            directory.protocol.store(Protocol::OLDEST_LIVE.number(), Relaxed);
         }
-        directory.replace("FORMAT", directory.identity(Protocol::FIRST))?;
+        // Recovery raises a restored format to that of the node state.
+        directory.replace("FORMAT", directory.identity(directory.protocol()))?;
         Ok(directory)
     }
 
     /// The contents of `FORMAT` for a protocol.
     fn identity(&self, protocol: Protocol) -> String {
         format!("{}\n{}", format_of(protocol), self.owner)
-    }
-
-    /// Raises `FORMAT` to at least this protocol. Call it before writing a row that needs it, so that older
-    /// releases refuse the directory without touching it.
-    pub(crate) fn raise_format(&self, protocol: Protocol) -> io::Result<()> {
-        if protocol <= self.protocol() {
-            return Ok(());
-        }
-        self.write("FORMAT", |_| self.identity(protocol))?;
-        self.protocol.store(protocol.number(), Relaxed);
-        tracing::debug!(
-            format = format_of(protocol),
-            "store format raised; older releases can no longer open it"
-        );
-        Ok(())
-    }
-
-    /// The oldest protocol that can read this store.
-    pub(crate) fn protocol(&self) -> Protocol {
-        Protocol::numbered(self.protocol.load(Relaxed))
     }
 
     /// The engine's directory.
@@ -149,10 +132,13 @@ impl DataDir {
         encoding::decode_state(&fs::read(self.path.join("KEPT")).ok()?)
     }
 
-    /// Saves a copy of the node state outside the database.
-    pub(crate) fn back_up_state(&self, persisted: &PersistentState) -> Result<(), OpenError> {
+    /// Raises the format to that of the node state, and saves a copy of the state outside the database. A node without a
+    /// cluster has no reason to keep an old format.
+    pub(crate) fn adopt_state(&self, persisted: Option<&PersistentState>) -> Result<(), OpenError> {
+        let raise = |protocol| self.raise_format(protocol).map_err(OpenError::at(&self.path.join("FORMAT")));
+        let Some(persisted) = persisted else { return raise(Protocol::OLDEST_LIVE) };
         let (protocol, row) = encoding::encode_state(persisted);
-        self.raise_format(protocol).map_err(OpenError::at(&self.path.join("FORMAT")))?;
+        raise(protocol)?;
         self.replace("KEPT", row)
     }
 

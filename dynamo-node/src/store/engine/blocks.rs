@@ -75,7 +75,7 @@ impl Corruption {
 
 /// Verifies the suspected blocks.
 pub(crate) fn find_corrupt(engine: &Engine, space: Space, suspect: &Suspect) -> EngineResult<Corruption> {
-    find_in_tree(&engine.tree(space), suspect)
+    find_in_tree(engine.tree(space), suspect)
 }
 
 pub(super) fn find_in_tree(tree: &AnyTree, suspect: &Suspect) -> EngineResult<Corruption> {
@@ -198,7 +198,7 @@ pub(crate) fn affected(engine: &Engine, space: Space, blocks: Vec<CorruptBlock>)
     blocks
         .into_iter()
         .map(|block| {
-            let keys = block.affected_keys(&engine.tree(space))?;
+            let keys = block.affected_keys(engine.tree(space))?;
             Ok((block, keys))
         })
         .collect()
@@ -295,7 +295,7 @@ impl CorruptBlock {
         affected: &[ByteView],
         commit: &dyn Fn(Rows) -> EngineResult<()>,
     ) -> EngineResult<()> {
-        let tree = &*engine.tree(space);
+        let tree = engine.tree(space);
         let compression = self.table.metadata.data_block_compression;
         let filler = filler(self.handle.size() as usize, &self.last, compression).ok_or_else(|| {
             io::Error::other(format!("cannot build a replacement for the corrupt block in {}", self.path()))

@@ -27,7 +27,7 @@ pub(crate) struct Compactions {
     /// By keyspace and threshold. The engine takes time quadratic in a level's tables, and several threads ask every second.
     choices: Mutex<BTreeMap<(Space, u8), Chosen>>,
     /// Ids of tables that failed flushes and compactions may have left behind.
-    pub(crate) orphans: Mutex<Vec<(Space, Range<TableId>)>>,
+    orphans: Mutex<Vec<(Space, Range<TableId>)>>,
 }
 
 /// The id of a version of a tree, and the compaction that is due in it.
@@ -68,7 +68,7 @@ impl Engine {
 
     /// The number of tables in level 0 that starts a compaction at this threshold.
     pub(crate) fn level0_limit(&self, space: Space, threshold: u8) -> usize {
-        level0_limit(&self.tree(space), space, threshold).into()
+        level0_limit(self.tree(space), space, threshold).into()
     }
 
     /// The next compaction at this threshold. A trivial move has an empty plan.
@@ -127,7 +127,7 @@ impl Engine {
         space: Space,
         compact: impl FnOnce(&AnyTree) -> Result<(), fjall::LsmError>,
     ) -> EngineResult<bool> {
-        let tree = &*self.tree(space);
+        let tree = self.tree(space);
         let begun = Instant::now();
         let compactions = &self.compactions;
         // Holding this makes this thread delete the input tables. fjall would do so under the lock that reads
@@ -170,7 +170,7 @@ impl Engine {
     /// Deletes compacted tables and the output of failed compactions. The engine would wait for the next
     /// flush and the next start, respectively.
     pub(crate) fn delete_obsolete(&self) -> EngineResult<()> {
-        let db = self.db();
+        let db = &self.database;
         db.keyspaces.iter().try_for_each(|keyspace| drop_old_versions(&keyspace.tree))?;
         let mut orphans = self.compactions.orphans.lock().unwrap_or_else(PoisonError::into_inner);
         if orphans.is_empty() || self.is_writing_tables() {
@@ -193,20 +193,17 @@ impl Engine {
 
     /// Whether a flush or compaction is in progress.
     fn is_writing_tables(&self) -> bool {
-        self.compactions.running.load(Relaxed) > 0 || self.db().is_busy()
+        self.compactions.running.load(Relaxed) > 0 || self.database.is_busy()
     }
 
     /// Flush and compaction statistics.
     pub(crate) fn compaction(&self) -> CompactionStatus {
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-        // The event loop calls this, and must not wait for a reopen.
-        let guard = self.database.try_read().ok();
-        let of = guard.as_deref().and_then(Option::as_ref).map(|database| &database.fjall);
         CompactionStatus {
             running: count(self.compactions.running.load(Relaxed)),
             ended: self.compactions.ended.load(Relaxed),
             ended_ms: self.compactions.ended_us.load(Relaxed) / 1000,
-            flushes_waiting: count(of.map_or(0, fjall::Database::outstanding_flushes)),
+            flushes_waiting: count(self.database.fjall.outstanding_flushes()),
             journals: count(self.journals.load(Relaxed)),
         }
     }
@@ -245,7 +242,6 @@ mod tests {
     use dynamo_types::level::Durability;
 
     use super::*;
-    use crate::store::StoreConfig;
     use crate::store::engine::Rows;
 
     const ROWS: u16 = 1_024;
@@ -268,7 +264,7 @@ mod tests {
     #[test]
     fn incremental_compaction_drops_only_deleted_rows() {
         let dir = tempfile::tempdir().unwrap();
-        let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+        let engine = Engine::open_uncompressed(dir.path());
         let value = Some(ByteView::from(vec![7; 4 * 1024]));
         commit(&engine, (0..ROWS).map(|number| (key(number), value.clone())).collect());
         let is_removed = |number: &u16| (256..768).contains(number);
@@ -293,7 +289,7 @@ mod tests {
     fn scans_may_start_while_tables_are_compacted_and_deleted() {
         const ROUNDS: u16 = 60;
         let dir = tempfile::tempdir().unwrap();
-        let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+        let engine = Engine::open_uncompressed(dir.path());
         commit(&engine, (0..ROWS).map(|number| (key(number), Some(ByteView::from([0])))).collect());
         let is_over = AtomicBool::new(false);
         std::thread::scope(|threads| {

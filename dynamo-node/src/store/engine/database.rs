@@ -1,18 +1,17 @@
-//! The open fjall database, behind a lock so that it can be reopened with other options.
+//! The open fjall database.
 
-use std::ops::Deref;
 use std::path::Path;
-use std::sync::{Arc, OnceLock, RwLockReadGuard};
+use std::sync::{Arc, OnceLock};
 
 use fjall::compaction::Leveled;
-use fjall::config::{CompressionPolicy, PartitioningPolicy};
+use fjall::config::PartitioningPolicy;
 use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
 
-use super::EngineResult;
 use super::open_counts::OpenCounts;
 use super::strategy::{WORKERS_TABLE_BYTES, workers_threshold};
 use super::throttle::{Throttle, ThrottleFactory};
 use super::writeback::TableFiles;
+use super::{EngineResult, compression};
 use crate::store::files;
 use crate::store::format::layout::Space;
 
@@ -24,7 +23,7 @@ pub(super) struct Database {
 }
 
 impl Database {
-    /// Opens the database, or creates it without compression.
+    /// Opens or creates the database.
     pub(super) fn open(
         path: &Path,
         cache_bytes: u64,
@@ -45,7 +44,7 @@ impl Database {
             .max_cached_files(Some(files::cached_max()))
             .open()?;
         let options = |space| {
-            KeyspaceCreateOptions::default()
+            compression::configure(space, KeyspaceCreateOptions::default())
                 .max_memtable_size(u64::MAX)
                 .compaction_strategy(Arc::new(
                     Leveled::default()
@@ -54,7 +53,6 @@ impl Database {
                 ))
                 .index_block_partitioning_policy(PartitioningPolicy::all(true))
                 .filter_block_partitioning_policy(PartitioningPolicy::all(true))
-                .data_block_compression_policy(CompressionPolicy::disabled())
         };
         let [objects, hints, index] = Space::ALL.map(|space| fjall.keyspace(space.name(), || options(space)));
         let keyspaces = [objects?, hints?, index?];
@@ -88,21 +86,5 @@ impl Database {
     pub(super) fn is_busy(&self) -> bool {
         self.fjall.active_compactions() > 0
             || self.keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() > 0)
-    }
-}
-
-/// Borrows a part of the database, which is not reopened meanwhile. Handles may nest: nothing ever waits for
-/// the write lock.
-pub(super) struct Handle<'a, T> {
-    pub(super) guard: RwLockReadGuard<'a, Option<Database>>,
-    pub(super) space: Space,
-    pub(super) part: fn(&Database, Space) -> &T,
-}
-
-impl<T> Deref for Handle<'_, T> {
-    type Target = T;
-
-    fn deref(&self) -> &T {
-        (self.part)(self.guard.as_ref().expect("the database could not be reopened"), self.space)
     }
 }

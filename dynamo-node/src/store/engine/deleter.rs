@@ -224,7 +224,7 @@ mod tests {
 
     /// An engine with a table of 7 MiB, which the next major compaction replaces.
     fn engine_with_table(dir: &Path) -> (Engine, PathBuf) {
-        let engine = Engine::open(&dir.join("db"), &StoreConfig::default()).unwrap();
+        let engine = Engine::open_uncompressed(&dir.join("db"));
         flush(&engine, 7);
         let mut tables = engine.path(Space::Objects).join("tables").read_dir().unwrap();
         let table = tables.next().unwrap().unwrap().path();

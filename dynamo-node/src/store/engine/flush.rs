@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use lsm_tree::{AbstractTree, InternalValue, Memtable};
 
 use super::compaction::drop_old_versions;
-use super::database::Database;
 use super::throttle::ThrottledWork;
 use super::writeback::TableFiles;
 use super::{Engine, EngineError, EngineResult};
@@ -45,7 +44,7 @@ impl<'scope, 'env> Flusher<'scope, 'env> {
             return engine.seal_memtables();
         }
 
-        let flush = move || match Flush::seal(engine, &engine.db()) {
+        let flush = move || match Flush::seal(engine) {
             Ok(flush) => {
                 _ = sender.send(Ok(true));
                 flush.write();
@@ -65,10 +64,10 @@ struct Flush<'a> {
 
 impl<'a> Flush<'a> {
     /// Seals every memtable. Waits for a flush that is under way.
-    fn seal(engine: &'a Engine, database: &'a Database) -> EngineResult<Self> {
+    fn seal(engine: &'a Engine) -> EngineResult<Self> {
         let mut sealed = Vec::new();
         for space in Space::ALL {
-            let keyspace = database.space(space);
+            let keyspace = engine.space(space);
             let lock = keyspace.tree.get_flush_lock();
             let memtable = keyspace.tree.active_memtable();
             // Memtables must be flushed in order.

@@ -1,16 +1,30 @@
 //! Access to the engine's tables, for tests.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use fjall::AbstractTree;
+use fjall::{AbstractTree, CompressionType};
 
-use super::{Engine, compression};
+use super::{Engine, compression, migration};
+use crate::store::StoreConfig;
 use crate::store::format::layout::Space;
 
+/// Gives a closed database the options of formats 4 and 5.
+pub(crate) fn disable_compression(database: &Path) {
+    migration::set_compression(database, CompressionType::None, 4 * 1024).unwrap();
+}
+
 impl Engine {
+    /// Opens a database whose tables are as large as their rows.
+    pub(crate) fn open_uncompressed(path: &Path) -> Self {
+        drop(Self::open(path, &StoreConfig::default()).unwrap());
+        disable_compression(path);
+        Self::open(path, &StoreConfig::default()).unwrap()
+    }
+
     pub(crate) fn is_compressing(&self) -> bool {
-        compression::is_enabled(&self.db())
+        let policy = |space| &self.space(space).config.data_block_compression_policy;
+        compression::SPACES.into_iter().all(|space| **policy(space) == [CompressionType::Lz4])
     }
 
     /// The path of each table, newest first, and where its data blocks end.

@@ -61,15 +61,14 @@ impl Engine {
 
     /// Any journal or table that is gone. Lists the database's directories.
     pub(crate) fn missing_file(&self) -> Option<PathBuf> {
-        let is_open = self.database.read().unwrap_or_else(PoisonError::into_inner).is_some();
         let journal = self.missing_journal();
-        if journal.is_some() || !is_open {
+        if journal.is_some() {
             return journal;
         }
         let lacks_journal = |_| {
-            let expected = self.db().fjall.journal_count();
+            let expected = self.database.fjall.journal_count();
             numbered(&self.path, "", ".jnl")
-                .is_ok_and(|found| found.len() < expected.min(self.db().fjall.journal_count()))
+                .is_ok_and(|found| found.len() < expected.min(self.database.fjall.journal_count()))
         };
         // One listing can race with a rotation.
         if (0..3).all(lacks_journal) {

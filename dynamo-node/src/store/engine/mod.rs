@@ -15,7 +15,7 @@
 //! | `strategy` | level 1 has as many tables as the level 0 threshold; the default table size and level ratio |
 //! | `flush` | `get_flush_lock`, `flush_to_tables`, `register_tables`, `Memtable::iter`, `InternalValue` |
 //! | `throttle`, `writeback` | sleeping in a compaction filter; `table_id_counter`; the path `tables/<id>` |
-//! | `compression`, `options` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
+//! | `migration`, `options` | the keys and policy encoding of options in keyspace 0 |
 //! | `partitioning` | the default pinning policies; the names of a table's sections; the number of shards of the block cache |
 //! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
 //! | `prefetch` | the order in which a lookup visits tables and blocks; the cache's eviction policy; `Table::pinned_filter_block`, `Cache::{get_block, insert_block}` |
@@ -47,6 +47,7 @@ mod journal_gc;
 mod live_files;
 mod log_capture;
 pub(super) mod manifest;
+pub(super) mod migration;
 #[cfg_attr(not(target_os = "linux"), path = "no_open_counts.rs")]
 mod open_counts;
 mod options;
@@ -59,12 +60,11 @@ mod writeback;
 
 use std::ops::RangeBounds;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use byteview::ByteView;
 use dynamo_types::level::Durability;
-use dynamo_types::wire::{Feature, Protocol};
 use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode};
 use lsm_tree::AnyTree;
 use smallvec::SmallVec;
@@ -78,7 +78,7 @@ pub(crate) use strategy::LEVEL0_TABLES;
 
 use crate::diagnostics::failed_tasks::Failing;
 use compaction::Compactions;
-use database::{Database, Handle};
+use database::Database;
 use deleter::Deleter;
 use journal_gc::JournalGc;
 use live_files::LiveFiles;
@@ -95,11 +95,8 @@ const CACHE_BYTES_MIN: u64 = 16 * 1024 * 1024;
 
 /// The database and its keyspaces.
 pub(crate) struct Engine {
-    /// `None` after a failed reopen, which is fatal.
-    database: RwLock<Option<Database>>,
+    database: Database,
     path: PathBuf,
-    /// Whether compression is on, or an attempt to turn it on has failed since the start.
-    compression_tried: AtomicBool,
     compactions: Compactions,
     /// The number of journals at the last check. Counting them takes a lock that the engine holds across syncs.
     journals: AtomicUsize,
@@ -140,8 +137,7 @@ impl Engine {
         Ok(Self {
             journal_gc: JournalGc::new(database.fjall.seqno()),
             journals: database.fjall.journal_count().into(),
-            compression_tried: compression::is_enabled(&database).into(),
-            database: RwLock::new(Some(database)),
+            database,
             path: path.to_owned(),
             compactions: Compactions::default(),
             live_files: Mutex::new(LiveFiles::of(path)?),
@@ -154,48 +150,13 @@ impl Engine {
         })
     }
 
-    /// Reopens the database with compression, if the store's format allows it. Call it after every commit: it
-    /// does nothing while another thread uses the database, or while memtables hold more than
-    /// `replay_bytes_max`.
-    pub(crate) fn enable_compression(&self, format: Protocol, replay_bytes_max: u64) -> EngineResult<()> {
-        if !format.supports(Feature::Compression) || self.compression_tried.load(Relaxed) {
-            return Ok(());
-        }
-        let Ok(mut slot) = self.database.try_write() else { return Ok(()) };
-        // With empty memtables the last batch may be gone, and its sequence number would be used again.
-        let is_ready =
-            |open: &&Database| !open.is_busy() && (1..=replay_bytes_max).contains(&open.memtable_bytes());
-        let Some(database) = slot.as_ref().filter(is_ready) else { return Ok(()) };
-        database.fjall.persist(PersistMode::SyncData)?;
-        let ids = compression::SPACES.map(|space| database.space(space).id());
-        let cache_bytes = database.fjall.cache_capacity();
-        self.compression_tried.store(true, Relaxed);
-        // Opening deletes these tables, and their ids may then be used again.
-        self.compactions.orphans.lock().unwrap_or_else(PoisonError::into_inner).clear();
-        *slot = None;
-        if let Err(error) = compression::rewrite_options(&self.path, &ids) {
-            tracing::warn!(%error, "cannot enable compression; will retry at the next start");
-        }
-        let reopened = Database::open(&self.path, cache_bytes, WORKERS, &self.throttle, &self.deleter.opens);
-        *slot = Some(reopened.inspect_err(|error| tracing::error!(%error, "cannot reopen the database"))?);
-        Ok(())
-    }
-
-    fn handle<T>(&self, space: Space, part: fn(&Database, Space) -> &T) -> Handle<'_, T> {
-        Handle { guard: self.database.read().unwrap_or_else(PoisonError::into_inner), space, part }
-    }
-
-    fn db(&self) -> Handle<'_, Database> {
-        self.handle(Space::Objects, |database, _| database)
-    }
-
-    fn space(&self, space: Space) -> Handle<'_, Keyspace> {
-        self.handle(space, Database::space)
+    fn space(&self, space: Space) -> &Keyspace {
+        self.database.space(space)
     }
 
     /// The LSM tree of a keyspace.
-    fn tree(&self, space: Space) -> Handle<'_, AnyTree> {
-        self.handle(space, |database, space| &database.space(space).tree)
+    fn tree(&self, space: Space) -> &AnyTree {
+        &self.space(space).tree
     }
 
     pub(crate) fn get(&self, space: Space, key: &[u8]) -> EngineResult<Option<ByteView>> {
@@ -211,9 +172,7 @@ impl Engine {
         space: Space,
         keys: impl RangeBounds<Vec<u8>>,
     ) -> impl DoubleEndedIterator<Item = EngineResult<(ByteView, ByteView)>> {
-        let keyspace = self.space(space);
-        keyspace.range(keys).map(move |row| {
-            let _stays_open = &keyspace;
+        self.space(space).range(keys).map(|row| {
             let (key, value) = row.into_inner()?;
             Ok((key.into(), value.into()))
         })
@@ -249,7 +208,7 @@ impl Engine {
 
     /// The checksum that a batch gets in the journal.
     pub(crate) fn batch_checksum(&self, rows: &[RowWrite]) -> u64 {
-        let db = self.db();
+        let db = &self.database;
         journal::checksum(
             rows.iter().map(|((space, key), value)| (db.space(*space).id(), &**key, value.as_deref())),
         )
@@ -257,12 +216,16 @@ impl Engine {
 
     /// The highest sequence number in any memtable.
     pub(crate) fn last_in_memtables(&self) -> Option<u64> {
-        self.db().keyspaces.iter().filter_map(|keyspace| keyspace.tree.get_highest_memtable_seqno()).max()
+        self.database.keyspaces.iter().filter_map(|keyspace| keyspace.tree.get_highest_memtable_seqno()).max()
     }
 
     /// The highest sequence number in any table.
     pub(crate) fn last_in_tables(&self) -> Option<u64> {
-        self.db().keyspaces.iter().filter_map(|keyspace| keyspace.tree.get_highest_persisted_seqno()).max()
+        self.database
+            .keyspaces
+            .iter()
+            .filter_map(|keyspace| keyspace.tree.get_highest_persisted_seqno())
+            .max()
     }
 
     /// Writes rows atomically. May block while the disk is behind.
@@ -277,7 +240,7 @@ impl Engine {
         durability: Durability,
     ) -> EngineResult<()> {
         let mode = if durability == Durability::Synced { PersistMode::SyncData } else { PersistMode::Buffer };
-        let db = self.db();
+        let db = &self.database;
         let count = rows.len();
         let mut batch = OwnedWriteBatch::with_capacity(db.fjall.clone(), count).durability(Some(mode));
 
@@ -304,7 +267,7 @@ impl Engine {
     pub(crate) fn check_journals(&self) {
         let active = self.live_files.lock().unwrap_or_else(PoisonError::into_inner).journal;
         self.deleter.add(&live_files::journal_path(&self.path, active));
-        let journals = self.db().fjall.journal_count();
+        let journals = self.database.fjall.journal_count();
         self.journals.store(journals, Relaxed);
         if journals > 1 {
             self.journal_gc.check(|space| self.tree(space).get_highest_seqno());
@@ -313,32 +276,31 @@ impl Engine {
 
     /// Syncs everything committed so far.
     pub(crate) fn sync(&self) -> EngineResult<()> {
-        Ok(self.db().fjall.persist(PersistMode::SyncData)?)
+        Ok(self.database.fjall.persist(PersistMode::SyncData)?)
     }
 
     /// Fails if the engine is poisoned, which only a write reveals.
     pub(crate) fn check(&self) -> EngineResult<()> {
-        Ok(self.db().fjall.persist(PersistMode::Buffer)?)
+        Ok(self.database.fjall.persist(PersistMode::Buffer)?)
     }
 
     /// The size of all tables and journals.
     pub(crate) fn disk_bytes(&self) -> EngineResult<u64> {
-        let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
-        Ok(database.as_ref().ok_or(fjall::Error::Poisoned)?.fjall.disk_space()?)
+        Ok(self.database.fjall.disk_space()?)
     }
 
     /// The size of the active memtables.
     pub(crate) fn memtable_bytes(&self) -> u64 {
-        self.db().memtable_bytes()
+        self.database.memtable_bytes()
     }
 
     /// Seals the memtables of all keyspaces, since one left behind would pin the oldest journal. Returns
     /// `false` if too many flushes are pending.
     pub(crate) fn seal_memtables(&self) -> EngineResult<bool> {
-        if self.db().keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() >= SEALED_MAX) {
+        if self.database.keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() >= SEALED_MAX) {
             return Ok(false);
         }
-        for keyspace in &self.db().keyspaces {
+        for keyspace in &self.database.keyspaces {
             keyspace.rotate_memtable()?;
         }
         Ok(true)
@@ -346,7 +308,7 @@ impl Engine {
 
     /// The number of pending flushes and the number of tables.
     pub(crate) fn flush_progress(&self) -> (usize, usize) {
-        let waiting = self.db().keyspaces.iter().map(Keyspace::sealed_memtable_count).sum();
-        (waiting, self.db().keyspaces.iter().map(Keyspace::table_count).sum())
+        let waiting = self.database.keyspaces.iter().map(Keyspace::sealed_memtable_count).sum();
+        (waiting, self.database.keyspaces.iter().map(Keyspace::table_count).sum())
     }
 }

@@ -1,6 +1,7 @@
 //! Changes the stored options of keyspaces, which fjall cannot do. The database must be closed.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use lsm_tree::{AbstractTree, Config, SeqNo, SequenceNumberCounter};
 
@@ -16,16 +17,23 @@ pub(super) fn by_level(levels: &[&[u8]]) -> Vec<u8> {
     [vec![u8::try_from(levels.len()).expect("at most seven levels")], levels.concat()].concat()
 }
 
+/// The directory of a keyspace. Opening one without `current` would create an empty keyspace.
+fn existing(database: &Path, id: u64) -> Option<PathBuf> {
+    Some(database.join(format!("keyspaces/{id}"))).filter(|dir| dir.join("current").exists())
+}
+
+/// The ids of the keyspaces by name; `None` for a new database.
+pub(super) fn keyspace_ids(database: &Path) -> Option<BTreeMap<&'static str, u64>> {
+    manifest::read_keyspace_ids(&existing(database, 0)?)
+}
+
 /// Gives an existing database the options of a new one. All releases can open the result.
 pub(super) fn update(database: &Path, cache_bytes: u64) -> EngineResult<()> {
-    // Opening a directory without this file would create an empty keyspace.
-    let existing =
-        |id: u64| Some(database.join(format!("keyspaces/{id}"))).filter(|dir| dir.join("current").exists());
-    let Some(ids) = existing(0).and_then(|dir| manifest::read_keyspace_ids(&dir)) else { return Ok(()) };
+    let Some(ids) = keyspace_ids(database) else { return Ok(()) };
     let mut settings = Vec::new();
     for space in Space::ALL {
         if let Some(&id) = ids.get(space.name())
-            && let Some(dir) = existing(id)
+            && let Some(dir) = existing(database, id)
         {
             settings.extend(partitioning::settings(id, &dir, cache_bytes)?);
             settings.push((id, "leveled_l0_threshold", vec![workers_threshold(space)]));

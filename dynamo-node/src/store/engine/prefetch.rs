@@ -46,13 +46,13 @@ impl Engine {
     /// The cache keeps a block for long only if it is used twice. This uses indexes and filters twice and values once, so that
     /// values do not displace them.
     pub(crate) fn prefetch(&self, space: Space, key: &[u8]) -> EngineResult<Option<ByteView>> {
-        _ = Lookup { tree: &self.tree(space), key, may_wait: true }.run();
+        _ = Lookup { tree: self.tree(space), key, may_wait: true }.run();
         self.get(space, key)
     }
 
     /// Whether anything has been flushed.
     pub(crate) fn has_tables(&self) -> bool {
-        self.db().keyspaces.iter().any(|keyspace| keyspace.table_count() > 0)
+        self.database.keyspaces.iter().any(|keyspace| keyspace.table_count() > 0)
     }
 }
 
@@ -161,13 +161,12 @@ mod tests {
     use dynamo_types::level::Durability;
 
     use super::*;
-    use crate::store::StoreConfig;
     use crate::store::engine::inspect::bytes_read_by_thread;
 
     #[test]
     fn a_lookup_in_memory_finds_the_newest_version_wherever_it_is() {
         let dir = tempfile::tempdir().unwrap();
-        let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+        let engine = Engine::open_uncompressed(dir.path());
         let objects = engine.space(Space::Objects);
         let check = || {
             for key in 0..=u8::MAX {
@@ -197,7 +196,7 @@ mod tests {
     #[test]
     fn a_lookup_reads_no_file_after_its_prefetch() {
         let dir = tempfile::tempdir().unwrap();
-        let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+        let engine = Engine::open_uncompressed(dir.path());
         for step in [2, 7] {
             let row =
                 |number: u32| ((Space::Objects, number.to_be_bytes().into()), Some(ByteView::from([7; 999])));

@@ -80,7 +80,6 @@ mod tests {
     use xxhash_rust::xxh3::xxh3_64;
 
     use super::*;
-    use crate::store::StoreConfig;
     use crate::store::engine::Engine;
 
     /// The table bytes that overwrites cause, and the sum of the store's sizes after each flush. It models 1 GB at a thousandth
@@ -140,7 +139,7 @@ mod tests {
                 let old = fjall::Database::builder(dir.path()).open().unwrap();
                 _ = Space::ALL.map(|space| old.keyspace(space.name(), Default::default).unwrap());
             }
-            let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+            let engine = Engine::open_uncompressed(dir.path());
             let objects = engine.space(Space::Objects);
             let flush = |rows: u8| {
                 let row = |key| ((Space::Objects, [key].into()), Some([7; 1_024].into()));

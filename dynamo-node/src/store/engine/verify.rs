@@ -54,7 +54,7 @@ fn read_at_open(tree: &AnyTree, space: Space) -> Suspect {
 impl Engine {
     /// The parts of a keyspace that are read right after opening.
     pub(crate) fn read_at_open(&self, space: Space) -> Suspect {
-        read_at_open(&self.tree(space), space)
+        read_at_open(self.tree(space), space)
     }
 
     /// Reads tables in full, throttled, and returns those whose file checksum does not match.

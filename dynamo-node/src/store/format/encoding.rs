@@ -17,7 +17,6 @@ use dynamo_types::wire::protocol::{
 use dynamo_types::wire::{NotAMessage, Protocol};
 
 use super::sizes::{RANGES_PER_ROW, RangeSize};
-use crate::store::compat::state_format;
 
 const MARK_FORMAT: u8 = 2;
 const HASH_BYTES: usize = 16;
@@ -121,6 +120,13 @@ pub(crate) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Corrup
         None => Ok(entry),
         Some(broken) => Err(Corrupt(broken.to_owned())),
     }
+}
+
+/// The format byte of the node state: that of a record for protocol 1, and the protocol plus one after that, since
+/// 2 denotes a mark.
+fn state_format(protocol: Protocol) -> u8 {
+    let newer = u8::try_from(protocol.number() + 1).expect("few protocols");
+    if protocol == Protocol::FIRST { Encoded::FORMAT } else { newer }
 }
 
 /// Encodes the node state in the oldest protocol that can express it.

@@ -13,7 +13,6 @@ use dynamo_core::record::Summary;
 use dynamo_core::record::row::Row;
 use dynamo_types::id::BucketId;
 use dynamo_types::token::Token;
-use dynamo_types::wire::{Feature, Protocol};
 
 use crate::store::engine::RowWrite;
 use crate::store::format::layout::{self, SEGMENTS, Space};
@@ -51,8 +50,6 @@ pub(crate) struct IndexChanges {
 }
 
 pub(crate) struct KeyIndex {
-    /// Whether the store had an index when it was opened. It is then maintained even if `FORMAT` was lost.
-    existed: bool,
     /// The segments before this one are complete and committed.
     built: AtomicU16,
     build: Mutex<Build>,
@@ -99,18 +96,12 @@ impl KeyIndex {
             Some(built) => Build::Fill(layout::segment_start(built)),
         };
         Self {
-            existed: built.is_some(),
             built: built.unwrap_or(0).into(),
             build: Mutex::new(build),
             commits: AtomicU64::new(0),
             changed_at: (0..SEGMENTS).map(|_| AtomicU64::new(0)).collect(),
             cache: Mutex::default(),
         }
-    }
-
-    /// Whether writes update the index. Older releases would take its rows for corruption.
-    pub(crate) fn is_maintained(&self, format: Protocol) -> bool {
-        self.existed || format.supports(Feature::KeyIndex)
     }
 
     /// Whether the index is complete up to this token.

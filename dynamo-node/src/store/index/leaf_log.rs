@@ -1,19 +1,18 @@
 //! The Merkle leaf log: persists leaves and range sizes with each batch.
 //!
-//! Format 4 has one row per leaf, so a put writes two rows. From format 5 on, a batch logs all its changes as
-//! one entry in a ring of 4,096 slots. Each entry also repeats the page of leaves that belongs to its slot,
-//! so overwriting the oldest entry loses nothing. Entries override format 4 rows, which matter until the ring
-//! is full.
+//! A batch logs all its changes as one entry in a ring of 4,096 slots. Each entry also repeats the page of leaves that
+//! belongs to its slot, so overwriting the oldest entry loses nothing.
 //!
-//! From format 9 on, a small batch writes only its changes, to a *tail* slot beyond the ring and under the number of the next entry.
+//! A small batch writes only its changes, to a *tail* slot beyond the ring and under the number of the next entry.
 //! That entry is written once there are enough changes for it, and repeats them.
+//!
+//! Format 4 and a rebuilt index have a *plain* row for each leaf. Entries override those rows, which matter until the ring is full.
 
 use std::collections::BTreeMap;
 
 use bytes::Buf;
 use byteview::ByteView;
 use dynamo_core::store::change::LEAVES;
-use dynamo_types::wire::Protocol;
 use dynamo_types::wire::telemetry::RANGES;
 
 use crate::store::engine::{Engine, RowWrite, Rows};
@@ -34,11 +33,9 @@ const CHANGES_MAX: usize = 64;
 pub(crate) struct LeafLog {
     leaves: Box<[u128]>,
     sizes: Box<[RangeSize; RANGES]>,
-    /// The number of the next entry, or `None` while format 4 rows are written.
+    /// The number of the next entry, or `None` while there are only plain rows.
     next: Option<u64>,
-    /// What the tail holds. It is used only if `has_tail`.
     tail: Tail,
-    has_tail: bool,
     /// A reusable encoding buffer.
     scratch: Vec<u8>,
 }
@@ -91,7 +88,6 @@ impl Default for LeafLog {
             sizes,
             next: None,
             tail: Tail::default(),
-            has_tail: false,
             scratch: Vec::new(),
         }
     }
@@ -156,38 +152,40 @@ impl LeafLog {
         &self.sizes
     }
 
-    /// Switches to log entries if the store's format allows them. Returns the protocol needed to read the
-    /// rows.
-    pub(crate) fn follow(&mut self, of_store: Protocol) -> Protocol {
-        let of_entries = crate::store::compat::leaf_log_protocol();
-        self.has_tail = of_store >= crate::store::compat::leaf_tail_protocol();
-        if of_store >= of_entries {
-            self.next.get_or_insert(0);
-        }
-        if self.next.is_some() { of_entries } else { Protocol::FIRST }
-    }
-
     /// Applies updates in order. The returned rows must be committed next, in one batch.
     pub(crate) fn change(&mut self, leaves: &[(u32, u128)], sizes: &[(u8, RangeSize)]) -> Rows {
-        self.set(leaves, sizes);
-        let Some(next) = self.next else {
-            return self
-                .plain_rows(leaves.iter().map(|&(leaf, _)| leaf), sizes.iter().map(|&(range, _)| range));
-        };
-        let mut rows = Rows::new();
         if leaves.is_empty() && sizes.is_empty() {
-            return rows;
+            return Rows::new();
         }
+        self.set(leaves, sizes);
         let slot = SLOTS + self.tail.rows;
-        let mut tail = std::mem::take(&mut self.tail);
-        tail.add(leaves, sizes);
+        self.tail.add(leaves, sizes);
         // Half an entry, so that the batch which ends the tail usually fits too.
-        if self.has_tail && next > 0 && tail.leaves.len().max(tail.ranges.len()) <= CHANGES_MAX / 2 {
-            self.tail = tail;
+        if let Some(next) = self.next
+            && self.tail.leaves.len().max(self.tail.ranges.len()) <= CHANGES_MAX / 2
+        {
             let leaves = leaves.iter().map(|&(leaf, _)| leaf);
             let ranges = sizes.iter().map(|&(range, _)| range);
             return Rows::from([self.encode(slot, next, leaves, ranges)]);
         }
+        self.end_tail()
+    }
+
+    /// Like [`Self::change`], for a repair. That can precede the migration, so it writes no kind of row that the log lacks.
+    pub(crate) fn correct(&mut self, leaves: &[(u32, u128)], sizes: &[(u8, RangeSize)]) -> Rows {
+        self.set(leaves, sizes);
+        if self.next.is_none() {
+            return self
+                .plain_rows(leaves.iter().map(|&(leaf, _)| leaf), sizes.iter().map(|&(range, _)| range));
+        }
+        self.tail.add(leaves, sizes);
+        self.end_tail()
+    }
+
+    /// The entries that supersede the tail.
+    fn end_tail(&mut self) -> Rows {
+        let tail = std::mem::take(&mut self.tail);
+        let mut rows = Rows::new();
         let mut leaves = tail.leaves.chunks(CHANGES_MAX);
         let mut ranges = tail.ranges.chunks(CHANGES_MAX);
         while leaves.len() > 0 || ranges.len() > 0 {
@@ -204,7 +202,7 @@ impl LeafLog {
         (0..SLOTS).map(|_| self.entry(&[], &[])).chain(tail).collect()
     }
 
-    /// These leaves and ranges as format 4 rows, which are valid in every format.
+    /// These leaves and ranges as plain rows, which are valid in every format.
     pub(crate) fn plain_rows(
         &self,
         leaves: impl Iterator<Item = u32>,
@@ -282,7 +280,7 @@ fn slot_of(number: u64) -> u16 {
     u16::try_from(number % u64::from(SLOTS)).unwrap_or_default()
 }
 
-/// In format 4, a zero leaf has no row.
+/// A zero leaf has no row.
 fn leaf_row(leaf: u32, sum: u128) -> RowWrite {
     let sum = (sum != 0).then(|| ByteView::from(sum.to_be_bytes()));
     ((Space::Index, ByteView::from(layout::leaf_key(leaf))), sum)

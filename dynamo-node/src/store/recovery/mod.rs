@@ -27,10 +27,11 @@ use super::config::StoreConfig;
 use super::datadir::DataDir;
 use super::datadir::watermark::Watermark;
 use super::engine::journal::BatchId;
-use super::engine::{Engine, EngineResult, catch_panic, manifest};
+use super::engine::{Engine, EngineResult, RowWrite, catch_panic, manifest, migration};
 use super::error::OpenError;
-use super::format::layout::{self, Space};
+use super::format::layout::{self, SEGMENTS, Space};
 use super::index::counters::Counters;
+use super::index::keys;
 use super::index::load::{Index, count_hints, read_index, stored_boot};
 use super::index::rebuild::{counts_missing_rows, derive, readable};
 use corruption_log::CorruptionLog;
@@ -66,6 +67,11 @@ impl Recovered {
         let watermark = directory.last_watermark()?;
         let known = file_boot.map(|_| watermark.map_or_default(|watermark| watermark.synced));
         let last = prepare(directory, known, &mut losses)?;
+        if directory.is_migrated()
+            && let Err(error) = migration::enable_compression(&directory.database())
+        {
+            tracing::warn!(%error, "cannot enable compression; will retry at the next start");
+        }
         let engine = open(directory, config, &mut losses)?;
         // Replayed tombstones need a flush before their space can be reclaimed.
         let has_replayed = engine.memtable_bytes() > 0;
@@ -81,9 +87,7 @@ impl Recovered {
             // Without cluster metadata the node could serve nothing, and no peer may be up to supply it.
             index.persisted = index.persisted.or_else(|| directory.persisted());
         }
-        if let Some(persisted) = &index.persisted {
-            directory.back_up_state(persisted)?;
-        }
+        directory.adopt_state(index.persisted.as_ref())?;
         if !count_hints(&engine, &counters) {
             losses.add(Extent::End, "some hints are unreadable")?;
             recovery = Recovery::LostData;
@@ -91,7 +95,16 @@ impl Recovered {
         let boot = next_boot(stored_boot.max(file_boot).unwrap_or_default(), index.persisted.as_ref());
         let mut synced = BatchId::default();
         if recovery != Recovery::LostData {
-            synced.checksum = commit_boot(&engine, boot).map_err(|error| directory.open_error(error))?;
+            let mut rows = vec![boot_row(boot)];
+            if recovery == Recovery::Fresh
+                && directory.is_migrated()
+                && engine.approximate_len(Space::Objects) == 0
+            {
+                // Without objects, the key index is complete.
+                rows.push(keys::progress(SEGMENTS));
+                index.keys_built = Some(SEGMENTS);
+            }
+            synced.checksum = commit_first(&engine, rows).map_err(|error| directory.open_error(error))?;
         }
         synced.number = engine.last_in_memtables().max(engine.last_in_tables()).unwrap_or_default();
         directory.write_boot(boot)?;
@@ -122,12 +135,14 @@ fn recovery(file_boot: Option<Boot>, stored_boot: Option<Boot>, extent: Extent) 
     }
 }
 
-/// Commits the incarnation, and returns the batch's checksum.
-fn commit_boot(engine: &Engine, boot: Boot) -> EngineResult<u64> {
-    let row = ((Space::Index, ByteView::from(layout::BOOT)), Some(ByteView::from(boot.0.to_be_bytes())));
-    let rows = [row];
+fn boot_row(boot: Boot) -> RowWrite {
+    ((Space::Index, ByteView::from(layout::BOOT)), Some(ByteView::from(boot.0.to_be_bytes())))
+}
+
+/// Commits the first batch of this incarnation, and returns its checksum.
+fn commit_first(engine: &Engine, rows: Vec<RowWrite>) -> EngineResult<u64> {
     let checksum = engine.batch_checksum(&rows);
-    engine.commit(rows.into(), Durability::Synced)?;
+    engine.commit_distinct(&mut rows.into_iter(), Durability::Synced)?;
     Ok(checksum)
 }
 

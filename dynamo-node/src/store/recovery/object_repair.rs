@@ -62,7 +62,7 @@ pub(crate) fn drop_objects(
     commit: impl Fn(Rows) -> EngineResult<()>,
 ) -> EngineResult<BTreeMap<u32, u128>> {
     let zero: Vec<_> = touched(leaf_log, blocks).into_iter().map(|leaf| (leaf, 0)).collect();
-    let mut rows = leaf_log.change(&zero, &[]);
+    let mut rows = leaf_log.correct(&zero, &[]);
     rows.extend(lacking.map(kept_row));
     rows.extend([keys::invalidation()]);
     commit(rows)?;
@@ -75,7 +75,7 @@ pub(crate) fn drop_objects(
         rows.extend(recount::index_entries(engine, arc)?);
         sums.extend(recount::count(engine, recount::whole_leaves(arc))?.leaves);
     }
-    rows.extend(leaf_log.change(&sums.iter().map(|(&leaf, &sum)| (leaf, sum)).collect::<Vec<_>>(), &[]));
+    rows.extend(leaf_log.correct(&sums.iter().map(|(&leaf, &sum)| (leaf, sum)).collect::<Vec<_>>(), &[]));
     commit(rows)?;
     Ok(sums)
 }
@@ -135,7 +135,7 @@ impl StoreState {
             left_bytes = left;
             let Recount { size: is, .. } = recount::count(&self.engine, recount::tokens_of_range(range))?;
             self.sizes.grow(SizeDelta::between(range, size, is));
-            let rows = self.leaf_log().change(&[], &[(range, is)]);
+            let rows = self.leaf_log().correct(&[], &[(range, is)]);
             self.commit_synced(rows)?;
         }
         Ok(())

@@ -9,11 +9,11 @@ use dynamo_core::store::{
 use dynamo_core::time::Timestamp;
 use dynamo_types::id::Boot;
 use dynamo_types::token::{PartitionId, Token, leaf_of};
-use dynamo_types::wire::Protocol;
 
+use super::migration::make_format_4;
 use super::model::partitions;
 use super::script::{Script, any_arc};
-use super::{Fixture, arc_of, corrupt_object, fresh_dir, open, open_in, unlimited};
+use super::{Fixture, arc_of, corrupt_object, fresh_dir, open, unlimited};
 use crate::store::StoreConfig;
 
 const WALL: Timestamp = Timestamp(500);
@@ -107,9 +107,11 @@ fn run_seed(seed: u64, lanes: usize) {
     let dir = fresh_dir();
     for start in 1..=3 {
         let config = StoreConfig { lanes, processors: lanes, sync_interval_ms: 5, ..unlimited() };
-        // Some seeds upgrade the format between two starts.
-        let protocol = if start <= seed % 3 { Protocol::FIRST } else { Protocol::NEWEST };
-        let mut fixture = open_in(protocol, dir.path(), config).unwrap();
+        // Some seeds migrate the store between two starts.
+        if start == 2 && seed.is_multiple_of(3) {
+            make_format_4(dir.path());
+        }
+        let mut fixture = open(dir.path(), config).unwrap();
         assert_eq!(fixture.durable.boot, Boot(start));
         assert_eq!(fixture.durable.recovery, if start == 1 { Recovery::Fresh } else { Recovery::Intact });
         assert_eq!(fixture.durable.actors, [], "no start leaves rows behind");

@@ -1,4 +1,4 @@
-//! Compression starts with format 6, without a restart, and never earlier.
+//! Compression of new and migrated stores.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -7,11 +7,11 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::{Bounds, Record};
 use dynamo_core::store::{OpKind, StoreOp};
 use dynamo_core::version::{Actor, actor::Minter};
-use dynamo_types::wire::Protocol;
 
+use super::migration::open_format_4;
 use super::script::Script;
 use super::sweeping::{op, write};
-use super::{Fixture, await_condition, fresh_dir, journal, open_in, row, unlimited};
+use super::{Fixture, await_condition, fresh_dir, journal, open, row, unlimited};
 use crate::store::format::layout::Space;
 
 /// Writes shopping carts in JSON, at about 80 bytes an item.
@@ -48,7 +48,7 @@ fn flush(fixture: &Fixture) -> u64 {
 fn json_takes_less_than_half_its_size_from_the_first_flush() {
     for items in [6, 12] {
         let dir = fresh_dir();
-        let mut fixture = open_in(Protocol::NEWEST, dir.path(), unlimited()).unwrap();
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
         write_carts(&mut fixture, 0..1_000, items);
         let on_disk = flush(&fixture);
         let stored = fixture.store.status().stored_bytes;
@@ -57,38 +57,23 @@ fn json_takes_less_than_half_its_size_from_the_first_flush() {
 }
 
 #[test]
-fn an_old_store_is_compressed_only_after_its_format_is_raised() {
-    for protocol in [Protocol::FIRST, Protocol::numbered(2)] {
-        let dir = fresh_dir();
-        let mut fixture = open_in(protocol, dir.path(), unlimited()).unwrap();
-        // Large enough for fjall's default journal compression.
-        write_carts(&mut fixture, 0..100, 100);
-        let state = Arc::clone(&fixture.store.state);
-        let stored = fixture.store.status().stored_bytes;
-        let mut tail = [0; 64];
-        let journal = std::fs::File::open(journal(dir.path())).unwrap();
-        std::os::unix::fs::FileExt::read_exact_at(&journal, &mut tail, stored).unwrap();
-        assert_ne!(tail, [0; 64], "the journal is shorter than its records");
-        assert!(flush(&fixture) > stored);
-        state.engine.compact_all(Space::Objects).unwrap();
-        assert!(flush(&fixture) > stored);
+fn the_tables_of_an_old_store_are_compressed_as_they_are_compacted() {
+    let dir = fresh_dir();
+    let mut fixture = open_format_4(dir.path(), unlimited());
+    // Large enough for fjall's default journal compression.
+    write_carts(&mut fixture, 0..100, 100);
+    let stored = fixture.store.status().stored_bytes;
+    let mut tail = [0; 64];
+    let journal = std::fs::File::open(journal(dir.path())).unwrap();
+    std::os::unix::fs::FileExt::read_exact_at(&journal, &mut tail, stored).unwrap();
+    assert_ne!(tail, [0; 64], "the journal is shorter than its records");
+    assert!(flush(&fixture) > stored);
+    let rows = fixture.rows();
+    fixture.store.close();
 
-        state.directory.raise_format(Protocol::NEWEST).unwrap();
-        let mut written = 100;
-        await_condition("compression", || {
-            written += 20;
-            write_carts(&mut fixture, written - 20..written, 6);
-            state.engine.is_compressing()
-        });
-        let rows = fixture.rows();
-        assert_eq!(rows.objects.len() as u64, written);
-        state.engine.compact_all(Space::Objects).unwrap();
-        assert!(flush(&fixture) * 2 < fixture.store.status().stored_bytes);
-        drop((state, fixture));
-
-        let fixture = open_in(protocol, dir.path(), unlimited()).unwrap();
-        assert_eq!((fixture.durable.recovery, fixture.rows()), (Recovery::Intact, rows));
-        assert!(fixture.store.state.engine.is_compressing());
-        fixture.check_derived();
-    }
+    let fixture = open(dir.path(), unlimited()).unwrap();
+    fixture.store.state.engine.compact_all(Space::Objects).unwrap();
+    assert!(flush(&fixture) * 2 < stored);
+    assert_eq!((fixture.durable.recovery, fixture.rows()), (Recovery::Intact, rows));
+    fixture.check_derived();
 }

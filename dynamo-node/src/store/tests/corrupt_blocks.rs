@@ -11,14 +11,14 @@ use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Found, StoreFailure, StoreOp, StoreQuery};
 use dynamo_types::level::Durability;
 use dynamo_types::token::Token;
-use dynamo_types::wire::Protocol;
 
 use super::corrupt_levels::patch_corrupt_blocks;
 use super::leaf_log::entries;
+use super::migration::{format, make_format_4};
 use super::model::Rows;
 use super::sweeping::fill;
 use super::writing::persisted;
-use super::{Fixture, arc_of, await_condition, copy_dir, fresh_dir, open, open_in, row, unlimited};
+use super::{Fixture, arc_of, await_condition, copy_dir, fresh_dir, open, row, unlimited};
 use crate::store::StoreConfig;
 use crate::store::engine::blocks::{Suspect, find_corrupt};
 use crate::store::engine::manifest::numbered;
@@ -56,11 +56,7 @@ fn corrupt(path: &Path, percent: u64) {
 
 /// Creates a closed store with 200 keys in tables, and returns its rows.
 fn filled(dir: &Path) -> Rows {
-    filled_in(Protocol::NEWEST, dir)
-}
-
-fn filled_in(protocol: Protocol, dir: &Path) -> Rows {
-    let mut fixture = open_in(protocol, dir, config()).unwrap();
+    let mut fixture = open(dir, config()).unwrap();
     let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     fill(&mut fixture, &keys(0, 200));
@@ -119,7 +115,7 @@ const RING: TokenRange = TokenRange { first: Token(0), last: Token(u128::MAX) };
 #[test]
 fn patching_keeps_newer_rows_and_resurrects_no_older_ones() {
     let dir = fresh_dir();
-    let engine = Engine::open(dir.path(), &unlimited()).unwrap();
+    let engine = Engine::open_uncompressed(dir.path());
     let key = |number: u8| (Space::Objects, ByteView::from([number; 20]));
     let write = |numbers: std::ops::Range<u8>, value: u8| {
         let rows = numbers.map(|number| (key(number), Some(ByteView::from(vec![value; 1_000])))).collect();
@@ -154,7 +150,7 @@ fn patching_keeps_newer_rows_and_resurrects_no_older_ones() {
 #[test]
 fn a_corrupt_first_block_loses_no_row_outside_its_table() {
     let dir = fresh_dir();
-    let engine = Engine::open(dir.path(), &unlimited()).unwrap();
+    let engine = Engine::open_uncompressed(dir.path());
     let key = |number: u16| (Space::Objects, ByteView::from(number.to_be_bytes().repeat(10)));
     let write = |numbers: std::ops::Range<u16>, bytes: usize| {
         let rows = numbers.map(|number| (key(number), Some(ByteView::from(vec![1; bytes])))).collect();
@@ -258,13 +254,8 @@ fn compaction_survives_a_corrupt_block() {
 #[test]
 #[ignore = "slow"]
 fn a_corrupt_index_is_rebuilt_online_and_at_startup() {
-    Protocol::all().for_each(corrupt_index);
-}
-
-fn corrupt_index(protocol: Protocol) {
-    let open = |dir, config| open_in(protocol, dir, config);
     let dir = fresh_dir();
-    let before = filled_in(protocol, dir.path());
+    let before = filled(dir.path());
     for percent in [0, 25, 50] {
         tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, percent));
         let fixture = open(dir.path(), config()).unwrap();
@@ -286,8 +277,18 @@ fn corrupt_index(protocol: Protocol) {
     let fixture = open(dir.path(), config()).unwrap();
     fixture.check_derived();
     assert_eq!(fixture.durable.persisted, Some(persisted(1)));
-    assert_eq!(fixture.store.state.directory.protocol(), protocol, "repair leaves the format as it is");
-    assert_eq!(entries(&fixture) > 0, protocol > Protocol::FIRST);
+}
+
+#[test]
+fn repairing_the_objects_of_an_old_store_leaves_its_format() {
+    let dir = fresh_dir();
+    let before = filled(dir.path());
+    make_format_4(dir.path());
+    corrupt(&tables(dir.path(), OBJECTS)[0], 50);
+    let mut fixture = open(dir.path(), config()).unwrap();
+    await_condition("it is repaired", || list(&mut fixture, RING).is_ok());
+    assert!(fixture.rows().objects.len() < before.objects.len());
+    assert_eq!((format(dir.path()), entries(&fixture)), (4, 0));
 }
 
 #[test]
@@ -362,7 +363,7 @@ fn a_lost_index_is_rebuilt_past_a_corrupt_block_of_objects() {
 #[test]
 fn a_corrupt_block_of_tombstones_resurrects_nothing() {
     let dir = fresh_dir();
-    let engine = Engine::open(dir.path(), &unlimited()).unwrap();
+    let engine = Engine::open_uncompressed(dir.path());
     let write = |value: Option<ByteView>| {
         let row =
             |number: u16| ((Space::Objects, ByteView::from(number.to_be_bytes().repeat(10))), value.clone());

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::ops::RangeInclusive;
+use std::path::Path;
 
 use byteview::ByteView;
 use dynamo_types::level::Durability;
@@ -12,6 +13,7 @@ use super::every_file::long_run_seeds;
 use super::script::Script;
 use super::{await_condition, fresh_dir, unlimited};
 use crate::store::engine::blocks::{self, Suspect};
+use crate::store::engine::migration;
 use crate::store::engine::{Engine, LEVEL0_TABLES};
 use crate::store::format::layout::Space;
 
@@ -39,12 +41,11 @@ impl Layers {
         }
     }
 
-    fn enable_compression(&mut self) {
-        self.write(1);
-        await_condition("compression", || {
-            self.engine.enable_compression(dynamo_types::wire::Protocol::NEWEST, u64::MAX).unwrap();
-            self.engine.is_compressing()
-        });
+    fn with_compression(self, dir: &Path) -> Self {
+        let Self { engine, script, newest } = self;
+        drop(engine);
+        migration::enable_compression(dir).unwrap();
+        Self { engine: Engine::open(dir, &unlimited()).unwrap(), script, newest }
     }
 
     fn write_table(&mut self, count: u64) {
@@ -89,16 +90,16 @@ pub(super) fn patch_corrupt_blocks(engine: &Engine) -> Vec<RangeInclusive<ByteVi
 
 fn check(seed: u64) {
     let dir = fresh_dir();
-    let engine = Engine::open(dir.path(), &unlimited()).unwrap();
+    let engine = Engine::open_uncompressed(dir.path());
     let mut layers = Layers { engine, script: Script::new(seed), newest: BTreeMap::new() };
     // Compression starts before the oldest table, after it, or never.
     if seed.is_multiple_of(3) {
-        layers.enable_compression();
+        layers = layers.with_compression(dir.path());
     }
     layers.write_table(KEYS);
     layers.engine.compact_all(Space::Objects).unwrap();
     if seed % 3 == 1 {
-        layers.enable_compression();
+        layers = layers.with_compression(dir.path());
     }
     for _ in 0..LEVEL0_TABLES {
         let count = [1, 1, 3, 30, 200][usize::try_from(layers.script.draw() % 5).unwrap()];

@@ -8,7 +8,6 @@ use std::sync::mpsc::sync_channel;
 use dynamo_core::durable::Recovery;
 use dynamo_core::store::{StoreFailure, StoreOp, Ticket};
 use dynamo_types::id::Boot;
-use dynamo_types::wire::Protocol;
 
 use super::late_reads::erratic_disk;
 use super::model::{Model, partitions};
@@ -70,10 +69,6 @@ fn child() {
     });
     let config = StoreConfig { processors: if seed == LATE_SEEDS { 8 } else { 2 }, ..config() };
     let Opened { store, .. } = Store::open(dir.as_ref(), CLUSTER, NODE, config, complete).unwrap();
-    // Odd seeds write format 4.
-    if seed.is_multiple_of(2) {
-        store.state.directory.raise_format(Protocol::NEWEST).unwrap();
-    }
     if seed < LATE_SEEDS {
         store.state.assume_cold(false);
     } else {

@@ -11,19 +11,14 @@ use dynamo_types::id::{Boot, ClusterId, NodeId};
 use dynamo_types::wire::Protocol;
 
 use super::writing::persisted;
-use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open_in, unlimited};
-use crate::store::{OpenError, Store, StoreConfig};
+use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open, unlimited};
+use crate::store::{OpenError, Store};
 
 fn refusal(dir: &std::path::Path, cluster: ClusterId, node: NodeId) -> OpenError {
     match Store::open(dir, cluster, node, unlimited(), Box::new(|_| {})) {
         Err(error) => error,
         Ok(opened) => panic!("{opened:?} was opened"),
     }
-}
-
-/// Opens the store without raising its format.
-fn open(dir: &std::path::Path, config: StoreConfig) -> Result<Fixture, OpenError> {
-    open_in(Protocol::FIRST, dir, config)
 }
 
 #[test]
@@ -74,7 +69,7 @@ fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
     let format = dir.path().join("FORMAT");
     let ours = fs::read_to_string(&format).unwrap();
     for other in ["dynamo-store 1", "dynamo-store 3", "dynamo-store 99"] {
-        fs::write(&format, ours.replace("dynamo-store 4", other)).unwrap();
+        fs::write(&format, ours.replace("dynamo-store 10", other)).unwrap();
         let refused = refusal(dir.path(), CLUSTER, NODE);
         assert!(matches!(&refused, OpenError::OtherFormat { found, .. } if found == other), "{refused}");
         let words = refused.to_string();
@@ -92,7 +87,7 @@ fn the_first_incompatible_row_raises_the_format() {
     let mut persisted = PersistentState { lacks_data: false, ..persisted(3) };
     let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted.clone())));
     fixture.synced(ticket);
-    assert!(format().starts_with("dynamo-store 4\n"), "{}", format());
+    assert!(format().starts_with("dynamo-store 10\n"), "{}", format());
     drop(fixture);
 
     let mut fixture = open(dir.path(), unlimited()).unwrap();
@@ -104,7 +99,7 @@ fn the_first_incompatible_row_raises_the_format() {
     persisted.metadata = Arc::new(metadata);
     let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted.clone())));
     fixture.synced(ticket);
-    assert!(format().starts_with("dynamo-store 10\n"), "{}", format());
+    assert!(format().starts_with("dynamo-store 11\n"), "{}", format());
     drop(fixture);
 
     // `FORMAT` may disagree with the rows after a crash between the two writes, or after a manual edit.
@@ -126,7 +121,7 @@ fn the_first_incompatible_row_raises_the_format() {
             (Recovery::Intact, Some(&persisted)),
             "{line}"
         );
-        assert!(format().starts_with("dynamo-store 10\n"), "{}", format());
+        assert!(format().starts_with("dynamo-store 11\n"), "{}", format());
     }
 }
 

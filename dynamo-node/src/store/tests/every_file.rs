@@ -11,12 +11,12 @@ use dynamo_core::store::{Change, StoreOp, StoreView};
 use dynamo_testkit::corruption::{Corruption, files};
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
-use dynamo_types::wire::Protocol;
 use tempfile::TempDir;
 
+use super::migration::make_format_4;
 use super::script::Script;
 use super::writing::persisted;
-use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, unlimited};
+use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, unlimited};
 use crate::store::read::view::ShardView;
 use crate::store::{Completion, OpenError, Opened, Store, StoreConfig};
 
@@ -44,15 +44,16 @@ fn config() -> StoreConfig {
 }
 
 impl Scenario {
-    /// Even seeds write format 4.
+    /// Even seeds migrate from format 4.
     fn generate(seed: u64) -> Self {
-        let protocol = if seed.is_multiple_of(2) { Protocol::FIRST } else { Protocol::NEWEST };
-        let open = |dir, config| open_in(protocol, dir, config);
         let mut script = Script::new(seed);
         let now = fresh_dir();
         let before = fresh_dir();
         let others = fresh_dir();
         write(&mut script, open(now.path(), config()).unwrap(), 120);
+        if seed.is_multiple_of(2) {
+            make_format_4(now.path());
+        }
         write(&mut script, open(now.path(), config()).unwrap(), 60);
         copy_dir(now.path(), before.path());
         write(&mut script, open(now.path(), config()).unwrap(), 60);

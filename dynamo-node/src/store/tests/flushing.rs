@@ -24,12 +24,8 @@ const ROWS: u16 = 1_024;
 
 fn open_throttled(dir: &Path) -> Fixture {
     // Uncompressed, so that tables are as large as their rows.
-    let fixture = super::open_in(
-        dynamo_types::wire::Protocol::numbered(2),
-        dir,
-        StoreConfig { memtable_bytes: 4 * MIB, ..unlimited() },
-    )
-    .unwrap();
+    let fixture =
+        super::migration::open_format_4(dir, StoreConfig { memtable_bytes: 4 * MIB, ..unlimited() });
     fixture.store.throttle_compaction(90);
     fixture
 }

@@ -12,10 +12,11 @@ use dynamo_types::key::Key;
 use dynamo_types::token::Token;
 use dynamo_types::wire::Protocol;
 
+use super::migration::make_format_4;
 use super::model::Rows;
 use super::script::Script;
 use super::sweeping::{op, write};
-use super::{Fixture, await_condition, corrupt_object_in, fresh_dir, open, open_in, unlimited};
+use super::{Fixture, await_condition, corrupt_object_in, fresh_dir, open, unlimited};
 use crate::store::format::layout::{self, Space};
 use crate::store::index::keys::Build;
 use crate::store::write::key_build;
@@ -47,7 +48,7 @@ impl Fixture {
     pub(super) fn check_key_index(&self) {
         let state = &self.store.state;
         let entries = || state.engine.range(Space::Index, layout::keys_of(layout::KEY)).count();
-        if !state.keys.is_maintained(state.directory.protocol()) {
+        if !state.directory.is_migrated() {
             return assert_eq!(entries(), 0, "an older release could not open the store");
         }
         await_condition("the key index", || {
@@ -175,11 +176,13 @@ fn a_long_segment_ends_a_read_but_not_the_listing() {
 fn an_upgraded_store_lists_correctly_while_it_builds_the_index_under_writes_and_restarts() {
     let dir = fresh_dir();
     let mut script = Script::new(12);
-    let old = Protocol::numbered(3);
-    let mut fixture = open_in(old, dir.path(), unlimited()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     fixture.write_keys(2, (0..5_000).map(|number| format!("key:{number}")));
+    fixture.store.close();
+    make_format_4(dir.path());
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     fixture.check_key_index();
-    fixture.store.state.directory.raise_format(Protocol::NEWEST).unwrap();
+    fixture.store.state.directory.raise_format(Protocol::OLDEST_LIVE).unwrap();
     for _ in 0..10 {
         key_build::step(&fixture.store.state, &fixture.store.queues);
         for _ in 0..20 {

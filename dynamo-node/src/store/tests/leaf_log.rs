@@ -1,11 +1,10 @@
-//! Persisted leaves and sizes, in both formats and after the log wraps around.
+//! Persisted leaves and sizes, also after the log wraps around.
 
 use dynamo_types::level::Durability;
-use dynamo_types::wire::Protocol;
 
 use super::script::Script;
 use super::sweeping::fill;
-use super::{Fixture, fresh_dir, open, open_in, row, unlimited};
+use super::{Fixture, fresh_dir, open, row, unlimited};
 use crate::store::RangeSize;
 use crate::store::engine::{Engine, Rows};
 use crate::store::format::layout::{self, Space};
@@ -22,42 +21,21 @@ fn write(fixture: &mut Fixture, numbers: std::ops::Range<u32>) {
 }
 
 #[test]
-fn only_format_4_writes_a_row_per_leaf() {
-    let dir = fresh_dir();
-    let leaf_rows =
-        |fixture: &Fixture| recount::count_kind(&fixture.store.state.engine, layout::LEAF).unwrap();
-    let mut fixture = open_in(Protocol::FIRST, dir.path(), unlimited()).unwrap();
-    write(&mut fixture, 0..50);
-    assert_eq!((leaf_rows(&fixture), entries(&fixture)), (50, 0));
-    fixture.store.state.directory.raise_format(Protocol::numbered(2)).unwrap();
-    write(&mut fixture, 40..100);
-    assert_eq!(leaf_rows(&fixture), 50);
-    fixture.store.close();
-
-    // Log entries override format 4 rows, so the log continues regardless of `FORMAT`.
-    let format = std::fs::read_to_string(dir.path().join("FORMAT")).unwrap();
-    std::fs::write(dir.path().join("FORMAT"), format.replace("store 5", "store 4")).unwrap();
-    let mut fixture = open_in(Protocol::FIRST, dir.path(), unlimited()).unwrap();
-    fixture.check_derived();
-    write(&mut fixture, 90..110);
-    fixture.check_derived();
-    assert_eq!(fixture.store.state.directory.protocol(), Protocol::numbered(2));
-}
-
-#[test]
 fn wrapping_around_loses_no_leaf() {
     let dir = fresh_dir();
     let engine = Engine::open(dir.path(), &unlimited()).unwrap();
     let mut leaf_log = LeafLog::default();
     let mut script = Script::new(1);
     for batch in 0..10_000 {
-        leaf_log.follow(if batch < 100 { Protocol::FIRST } else { Protocol::NEWEST });
         let count = if script.one_in(5) { 200 } else { 1 };
         // Few enough leaves that some change repeatedly, and some return to zero.
         let leaf = |_| (u32::try_from(script.draw() % 20_000).unwrap() * 13, u128::from(script.draw() % 4));
         let leaves: Vec<_> = (0..count).map(leaf).collect();
         let range = u8::try_from(script.draw() % if batch < 2_000 { 256 } else { 3 }).unwrap();
-        let rows = leaf_log.change(&leaves, &[(range, RangeSize { records: batch, bytes: 1 })]);
+        let sizes = [(range, RangeSize { records: batch, bytes: 1 })];
+        let is_repair = batch < 100 || script.one_in(50);
+        let rows =
+            if is_repair { leaf_log.correct(&leaves, &sizes) } else { leaf_log.change(&leaves, &sizes) };
         engine.commit(rows, Durability::Buffered).unwrap();
         if batch % 2_500 == 1_000 {
             let read = LeafLog::read(&engine).unwrap();
@@ -71,7 +49,6 @@ fn wrapping_around_loses_no_leaf() {
 #[test]
 fn a_lone_write_logs_little_more_than_its_leaf() {
     let mut leaf_log = LeafLog::default();
-    leaf_log.follow(Protocol::NEWEST);
     let rows = (0..1_000).flat_map(|leaf| leaf_log.change(&[(leaf, 1)], &[(0, RangeSize::default())]));
     assert!(rows.map(|(_, value)| value.unwrap().len()).sum::<usize>() < 150 * 1_000);
 }

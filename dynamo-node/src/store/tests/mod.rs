@@ -21,6 +21,7 @@ mod late_reads;
 mod layering;
 mod leaf_log;
 mod limits;
+mod migration;
 mod missing_files;
 mod model;
 mod overlay;
@@ -50,7 +51,6 @@ use dynamo_types::id::{BucketId, ClusterId, NodeId};
 use dynamo_types::key::Key;
 use dynamo_types::level::Durability;
 use dynamo_types::token::{PartitionId, Token};
-use dynamo_types::wire::Protocol;
 use tempfile::TempDir;
 
 use super::engine::{self, Engine};
@@ -92,23 +92,10 @@ fn one_by_one(complete: impl Fn(Completion) + Send + Sync + 'static) -> Complete
     Box::new(move |completions| completions.into_iter().for_each(&complete))
 }
 
-/// Opens a store in the newest format, as a new cluster does.
 fn open(dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
-    open_in(Protocol::NEWEST, dir, config)
-}
-
-/// Opens a store in at least this protocol's format.
-fn open_in(protocol: Protocol, dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
     let (sender, completions) = channel();
     let complete = one_by_one(move |completion| _ = sender.send(completion));
     let Opened { store, durable } = Store::open(dir, CLUSTER, NODE, config, complete)?;
-    store.state.directory.raise_format(protocol).unwrap();
-    if durable.recovery == dynamo_core::durable::Recovery::Fresh && protocol == Protocol::NEWEST {
-        await_condition("compression", || {
-            store.state.engine.enable_compression(protocol, u64::MAX).unwrap();
-            store.state.engine.is_compressing()
-        });
-    }
     let fixture = Fixture::of(store, durable, completions);
     // Otherwise the background thread would write in the middle of a test.
     fixture.build_key_index();

@@ -416,7 +416,8 @@ fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
 #[test]
 fn space_of_delivered_hints_is_reclaimed() {
     let dir = fresh_dir();
-    let fixture = super::open_in(dynamo_types::wire::Protocol::FIRST, dir.path(), unlimited()).unwrap();
+    // Uncompressed, so that tables are as large as their rows.
+    let fixture = super::migration::open_format_4(dir.path(), unlimited());
     let engine = &fixture.store.state.engine;
     for value in [Some(ByteView::from([7; 16 * 1024])), None] {
         let rows = (0..=u8::MAX).map(|key| ((super::Space::Hints, [key; 32].into()), value.clone()));

@@ -1,4 +1,4 @@
-//! Builds the key index in the background, after an upgrade or corruption. Listings read the objects until then.
+//! Builds the key index in the background, after a migration or corruption. Listings read the objects until then.
 //!
 //! Each step is a task of the shard that owns its keys, so it is ordered with their writes.
 
@@ -54,7 +54,7 @@ pub(crate) fn work(state: &StoreState, queues: &[Arc<TaskQueue>], closing: &Rece
 pub(crate) fn step(state: &StoreState, queues: &[Arc<TaskQueue>]) -> bool {
     let build = state.keys.build().clone();
     let shard = state.shard_of_build(&build);
-    let may_write = state.keys.is_maintained(state.directory.protocol()) && state.disk_refusal().is_none();
+    let may_write = state.directory.is_migrated() && state.disk_refusal().is_none();
     if !may_write {
         return false;
     }

@@ -174,9 +174,6 @@ impl StoreState {
 
     /// Updates the key index, unless the summary stays the same.
     fn stage_key(&self, staged: &mut Staged, row: &Row, object: Option<&CachedObject>, read_set: &ReadSet) {
-        if !self.keys.is_maintained(self.directory.protocol()) {
-            return;
-        }
         let summarise = |object: &CachedObject| object.record.summary(|| object.hash);
         let summary = object.map(summarise);
         if summary.is_none() || read_set.object(row).map(summarise) != summary {

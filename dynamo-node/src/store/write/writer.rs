@@ -17,7 +17,7 @@ use byteview::ByteView;
 use dynamo_core::store::Ticket;
 use dynamo_types::id::Boot;
 use dynamo_types::level::Durability;
-use dynamo_types::wire::{Feature, Protocol};
+use dynamo_types::wire::Protocol;
 
 use super::queue::{TaskQueue, WriterTurn};
 use super::staged::{Job, Staged};
@@ -47,10 +47,6 @@ const DELAY_MAX: Duration = Duration::from_millis(2);
 
 /// The polling interval during a write stall.
 const FLUSH_WAIT: Duration = Duration::from_millis(2);
-
-/// Requests wait while the database is reopened for compression, so that is done when memtables are this
-/// small.
-const REPLAY_BYTES_MAX: u64 = 24 * 1024 * 1024;
 
 pub(crate) struct Writer {
     pub(crate) state: Arc<StoreState>,
@@ -152,7 +148,7 @@ impl Writer {
     fn write(&mut self, batch: &mut Batch) -> EngineResult<()> {
         let jobs = batch.waiting.len() as u64;
         self.add_leaf_log(batch);
-        if !batch.usage_log.is_empty() && self.state.directory.protocol().supports(Feature::UsageLog) {
+        if !batch.usage_log.is_empty() {
             batch.rows.push(usage_log::row(&batch.usage_log));
         }
         if !batch.rows.is_empty() {
@@ -193,9 +189,6 @@ impl Writer {
         }
         // After the sync, so that no removal before it is missed.
         self.require_journal()?;
-        if !self.state.counters.is_disk_full.load(Relaxed) {
-            self.state.engine.enable_compression(self.state.directory.protocol(), REPLAY_BYTES_MAX)?;
-        }
         self.acknowledge(&batch.waiting);
         self.settle(batch.generations);
         assert!(
@@ -218,7 +211,6 @@ impl Writer {
     /// Adds the rows for the leaves and sizes that a batch changes.
     fn add_leaf_log(&self, batch: &mut Batch) {
         let mut leaf_log = self.state.leaf_log();
-        batch.protocol = batch.protocol.max(leaf_log.follow(self.state.directory.protocol()));
         let sizes = sizes::changed(&mut batch.deltas, leaf_log.sizes());
         batch.rows.extend(leaf_log.change(&batch.leaves, &sizes));
     }
@@ -288,6 +280,9 @@ impl Batch {
             Job::Write(staged) => {
                 let Staged { shard, generation, waiting, rows, leaves, deltas, usage_log, ends_sweep } =
                     staged;
+                if !rows.is_empty() {
+                    self.protocol = self.protocol.max(Protocol::OLDEST_LIVE);
+                }
                 let length = |value: &Option<ByteView>| value.as_ref().map_or(0, ByteView::len);
                 self.bytes += rows.iter().map(|((_, key), value)| key.len() + length(value)).sum::<usize>();
                 // A shard's jobs arrive in order, and each key belongs to one shard.
