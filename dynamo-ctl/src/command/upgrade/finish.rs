@@ -7,8 +7,8 @@ use crate::prelude::*;
 /// Finish an upgrade, and enable the new release's features.
 ///
 /// This cannot be undone. Older releases can then neither open a member's data nor join, so a downgrade
-/// requires a new cluster and an import. Nothing changes unless every member is reachable and runs the new
-/// release. Confirm with the cluster's name, at the prompt or with --confirm.
+/// requires a new cluster and an import. It raises the cluster to the newest protocol that all members
+/// support, and changes nothing unless every member is reachable. Confirm with the cluster's name, at the prompt or with --confirm.
 #[derive(Debug, Args)]
 pub(super) struct UpgradeFinish {
     #[command(flatten)]
@@ -31,7 +31,8 @@ impl Subcommand for UpgradeFinish {
         let running = releases(app, &members).await;
         let before = members.view.protocol;
         let newest = newest(&running);
-        let Some(after) = common_protocol(&running).filter(|spoken| *spoken == newest) else {
+        let Some(after) = common_protocol(&running).filter(|&common| common > before || common == newest)
+        else {
             let blockers = behind(&running, newest).join("; ");
             return Err(Problem::new(
                 Exit::Refused,
@@ -118,5 +119,27 @@ mod tests {
         assert_eq!((finished.code, finished.json()["after"].as_u64()), (0, Some(newest)), "{finished:?}");
         let requests = cluster.with(|fake| std::mem::take(&mut fake.commands));
         assert_eq!(requests, [Command::FinishUpgrade(Protocol::NEWEST)]);
+    }
+
+    #[tokio::test]
+    async fn members_of_two_releases_are_raised_to_the_protocol_of_the_older() {
+        let cluster = FakeCluster::new();
+        cluster.with(|fake| {
+            fake.view.protocol = Protocol::FIRST;
+            fake.view.nodes.truncate(2);
+            fake.queries = Box::new(|number, query| {
+                let mut whoami = whoami(number as u64 + 1);
+                whoami.speaks = if number == 0 { Protocol::OLDEST_LIVE } else { Protocol::NEWEST };
+                matches!(query, Query::Whoami).then_some(Ok(Report::Whoami(whoami)))
+            });
+        });
+        let finished = cluster.run("upgrade finish --confirm=prod").await;
+        assert_eq!(finished.code, 0, "{finished:?}");
+        let requests = cluster.with(|fake| std::mem::take(&mut fake.commands));
+        assert_eq!(requests, [Command::FinishUpgrade(Protocol::OLDEST_LIVE)]);
+
+        cluster.with(|fake| fake.view.protocol = Protocol::OLDEST_LIVE);
+        let blocked = cluster.run("upgrade finish --confirm=prod").await;
+        assert!(blocked.err.contains("node-1 still runs release"), "{blocked:?}");
     }
 }

@@ -1,5 +1,7 @@
 //! `upgrade show`: shows each member's release and the next upgrade step.
 
+use dynamo_types::wire::Protocol;
+
 use crate::command::upgrade::running::{MemberRelease, behind, newest, releases};
 use crate::prelude::*;
 
@@ -25,6 +27,9 @@ impl Subcommand for UpgradeShow {
         let newest = newest(&running);
         let waits_for = behind(&running, newest);
         let next = match (protocol < newest, waits_for.is_empty()) {
+            _ if protocol < Protocol::OLDEST_LIVE => {
+                "`dynamo-ctl upgrade finish`: release 0.8 and later need protocol 7"
+            }
             (false, true) => "nothing: no upgrade is in progress",
             (true, true) => "`dynamo-ctl upgrade finish`, once you no longer need to downgrade",
             (_, false) => "install the newest release on the remaining members",
