@@ -112,12 +112,9 @@ pub fn serve(arguments: &[OsString]) -> Option<ExitCode> {
     script::serve(arguments, cli::command, &mut |context| Some(candidates(context, Kind::of(context)?)))
 }
 
-/// The candidates of a kind that are not on the command line yet. Empty on any error.
+/// The candidates of a kind. Empty on any error.
 fn candidates(context: &CompletionContext<'_>, kind: Kind) -> Vec<Candidate> {
-    let mut words =
-        builtin_candidates(context, kind).or_else(|| dynamic_candidates(context, kind)).unwrap_or_default();
-    words.retain(|candidate| !context.before.contains(&candidate.word.as_str()));
-    words
+    builtin_candidates(context, kind).or_else(|| dynamic_candidates(context, kind)).unwrap_or_default()
 }
 
 /// The candidates that are built into the program.
@@ -184,10 +181,8 @@ mod tests {
     fn kinds(line: &str) -> Vec<Kind> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
         let (begun, before) = words.split_last().unwrap();
-        let mut tree = cli::command();
-        tree.build();
         let mut asked = Vec::new();
-        complete::answer(&tree, before, begun, &mut |context| {
+        complete::answer(cli::command(), before, begun, &mut |context| {
             asked.extend(Kind::of(context));
             None
         });
@@ -243,9 +238,9 @@ mod tests {
     fn every_command_can_be_reached_by_completing() {
         fn walk(command: &clap::Command, line: &str) {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            let mut tree = cli::command();
-            tree.build();
-            let Answer::Words(words) = complete::answer(&tree, &words, "", &mut |_| None) else { return };
+            let Answer::Words(words) = complete::answer(cli::command(), &words, "", &mut |_| None) else {
+                return;
+            };
             for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
                 assert!(
                     words.iter().any(|candidate| candidate.word == child.get_name()),

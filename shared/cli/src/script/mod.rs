@@ -1,6 +1,7 @@
 //! Completion scripts for bash, zsh and fish, and the hidden command that they call.
 //!
-//! The scripts only pass the command line to the program, so they keep working after an upgrade.
+//! The scripts only pass the command line to the program, so they keep working after an upgrade. Those of
+//! `clap_complete` would not do: in bash they insert a key such as `$(reboot)` unquoted, and split `cart:42` in two.
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -69,8 +70,8 @@ struct CompletionRequest {
     /// The leading bytes of the partial word that the shell treats as a separate word, and so does not
     /// replace.
     kept_bytes: usize,
-    /// Whether the word is within quotes.
-    is_quoted: bool,
+    /// The quote that is still open.
+    quote: Option<char>,
 }
 
 /// Handles a completion request and prints the response, or returns `None` for any other command line.
@@ -85,9 +86,7 @@ pub fn serve(
     }
     let rest = arguments.iter().skip(2);
     let rest: Vec<String> = rest.map(|argument| argument.to_string_lossy().into_owned()).collect();
-    let mut tree = tree();
-    tree.build();
-    let Some(answer) = respond(&tree, &rest, source) else { return Some(ExitCode::from(2)) };
+    let Some(answer) = respond(tree(), &rest, source) else { return Some(ExitCode::from(2)) };
     // If the shell has closed the pipe, fail silently.
     let written = std::io::stdout().write_all(answer.as_bytes());
     Some(if written.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -95,7 +94,7 @@ pub fn serve(
 
 /// Builds the response to a script. `arguments` are those after [`COMPLETE_SUBCOMMAND`]. Returns `None` if they are
 /// malformed.
-pub fn respond(tree: &Command, arguments: &[String], source: CandidateSource<'_>) -> Option<String> {
+fn respond(tree: Command, arguments: &[String], source: CandidateSource<'_>) -> Option<String> {
     let (shell, rest) = arguments.split_first()?;
     let shell = Shell::from_str(shell, false).ok()?;
     let request = match shell {
@@ -105,19 +104,19 @@ pub fn respond(tree: &Command, arguments: &[String], source: CandidateSource<'_>
         }
         Shell::Zsh | Shell::Fish => {
             let (partial, words) = rest.split_last()?;
-            CompletionRequest {
-                words: words.to_vec(),
-                partial: partial.clone(),
-                kept_bytes: 0,
-                is_quoted: false,
-            }
+            // Fish passes the partial word as it was typed, with its quotes and backslashes.
+            let partial =
+                if shell == Shell::Fish { parse_bash_line(partial, "", "").partial } else { partial.clone() };
+            CompletionRequest { words: words.to_vec(), partial, kept_bytes: 0, quote: None }
         }
     };
     Some(match answer(tree, &request.words, &request.partial, source) {
         Answer::File(offset) => format!("file {offset}\n"),
         Answer::Folder(offset) => format!("folder {offset}\n"),
         Answer::Words(words) => {
-            let lines = words.iter().map(|candidate| line_for(shell, candidate, &request));
+            // Newlines and tabs are delimiters in the response, and a terminal obeys other control characters.
+            let printable = words.iter().filter(|candidate| !candidate.word.contains(char::is_control));
+            let lines = printable.map(|candidate| line_for(shell, candidate, &request));
             ["words\n".to_owned()].into_iter().chain(lines).collect()
         }
     })
@@ -125,13 +124,11 @@ pub fn respond(tree: &Command, arguments: &[String], source: CandidateSource<'_>
 
 fn line_for(shell: Shell, candidate: &Candidate, request: &CompletionRequest) -> String {
     let Candidate { word, about } = candidate;
-    // Newlines and tabs are delimiters in the response.
-    let word = word.replace(['\n', '\t'], " ");
-    let about = about.replace(['\n', '\t'], " ");
+    let about = about.replace(char::is_control, " ");
     match shell {
         Shell::Bash => {
             let word = word.get(request.kept_bytes..).unwrap_or_default();
-            if request.is_quoted { format!("{word}\n") } else { format!("{}\n", escaped(word)) }
+            format!("{}\n", request.quote.map_or_else(|| escaped(word), |quote| within(quote, word)))
         }
         Shell::Zsh => format!("{}:{about}\n", word.replace('\\', "\\\\").replace(':', "\\:")),
         Shell::Fish => format!("{word}\t{about}\n"),
@@ -144,35 +141,56 @@ fn escaped(word: &str) -> String {
     word.chars().flat_map(|c| (!is_plain(c)).then_some('\\').into_iter().chain([c])).collect()
 }
 
+/// Escapes a word that follows an opening quote.
+fn within(quote: char, word: &str) -> String {
+    let mut text = String::new();
+    for character in word.chars() {
+        match (quote, character) {
+            ('\'', '\'') | ('"', '!') => text.extend([quote, '\\', character, quote]),
+            ('"', '"' | '$' | '`' | '\\') => text.extend(['\\', character]),
+            _ => text.push(character),
+        }
+    }
+    // Readline takes a quote at either end for the opening or closing one.
+    if text.starts_with(quote) {
+        text.insert(0, quote);
+    }
+    if text.ends_with(quote) {
+        text.push(quote);
+    }
+    text
+}
+
 /// Splits the line up to the cursor into words, approximating bash's rules.
 fn parse_bash_line(line: &str, breaks: &str, program: &str) -> CompletionRequest {
     let mut words = Vec::new();
     let mut word = None::<String>;
-    let mut kept_bytes = 0;
+    let mut after_break = 0;
+    let mut after_quote = 0;
     let mut quote = None;
     let mut characters = line.chars();
     while let Some(character) = characters.next() {
+        if word.is_none() {
+            after_break = 0;
+        }
         match (quote, character) {
             (Some(open), _) if character == open => quote = None,
             (Some('"') | None, '\\') => word.get_or_insert_default().extend(characters.next()),
             (None, '\'' | '"') => {
                 quote = Some(character);
-                // Bash treats the text before the quote as a separate word.
-                kept_bytes = word.get_or_insert_default().len();
+                after_quote = word.get_or_insert_default().len();
             }
             (None, '|' | ';' | '&' | '\n') => {
                 words.clear();
                 word = None;
             }
-            (None, _) if character.is_whitespace() => words.extend(word.take()),
+            (None, ' ' | '\t') => words.extend(word.take()),
             _ => {
                 let word = word.get_or_insert_default();
-                if word.is_empty() {
-                    kept_bytes = 0;
-                }
                 word.push(character);
                 if quote.is_none() && breaks.contains(character) {
-                    kept_bytes = word.len();
+                    // An `@` starts the next word instead of ending this one.
+                    after_break = word.len() - usize::from(character == '@');
                 }
             }
         }
@@ -183,8 +201,9 @@ fn parse_bash_line(line: &str, breaks: &str, program: &str) -> CompletionRequest
         words.drain(..at);
     }
     let partial = word.unwrap_or_default();
-    let kept_bytes = kept_bytes.min(partial.len());
-    CompletionRequest { words, partial, kept_bytes, is_quoted: quote.is_some() }
+    // Bash treats the text before an open quote as a separate word.
+    let kept_bytes = if quote.is_some() { after_quote } else { after_break.min(partial.len()) };
+    CompletionRequest { words, partial, kept_bytes, quote }
 }
 
 #[cfg(test)]
@@ -212,6 +231,9 @@ mod tests {
             read(&["/usr/bin/tool", "get", "a b"], "c d", 0)
         );
         assert_eq!(request("tool get 'cart:4"), read(&["tool", "get"], "cart:4", 0));
+        assert_eq!(request("tool get ann@ex"), read(&["tool", "get"], "ann@ex", 3));
+        assert_eq!(request("tool get a:b \\$cd"), read(&["tool", "get", "a:b"], "$cd", 0));
+        assert_eq!(request("tool get a' b'c"), read(&["tool", "get"], "a bc", 0));
     }
 
     #[test]
@@ -219,7 +241,7 @@ mod tests {
         let tree = Command::new("tool").subcommand(Command::new("get").about("Read: a key"));
         let ask = |arguments: &[&str]| {
             let arguments: Vec<String> = arguments.iter().map(|word| (*word).to_owned()).collect();
-            respond(&tree, &arguments, &mut |_| None)
+            respond(tree.clone(), &arguments, &mut |_| None)
         };
         assert_eq!(ask(&["bash", BREAKS, "tool g"]).unwrap(), "words\nget\n");
         assert_eq!(ask(&["zsh", "tool", "g"]).unwrap(), "words\nget:Read: a key\n");
@@ -233,5 +255,16 @@ mod tests {
     fn escapes_bash_metacharacters() {
         assert_eq!(escaped("cart:42"), "cart:42");
         assert_eq!(escaped("a b$c"), "a\\ b\\$c");
+        assert_eq!(within('"', "$(a)`b`!c"), r#"\$(a)\`b\`"\!"c"#);
+        assert_eq!(within('\'', "it's $a"), r"it'\''s $a");
+        assert_eq!(within('\'', "'a'"), r"''\''a'\'''");
+    }
+
+    #[test]
+    fn fish_completes_an_escaped_word_and_never_a_control_character() {
+        let tree = Command::new("tool").arg(clap::Arg::new("key"));
+        let arguments = ["fish", "tool", r"a\ "].map(str::to_owned);
+        let keys = ["a b", "a \n", "a \x1b[2J"].map(|key| Candidate::new(key, "x\x1by"));
+        assert_eq!(respond(tree, &arguments, &mut |_| Some(keys.to_vec())).unwrap(), "words\na b\tx y\n");
     }
 }
