@@ -19,6 +19,7 @@ fn main() -> ExitCode {
         return exit_code;
     }
     let cli = environment::matches(Cli::command, &arguments).and_then(|found| Cli::from_arg_matches(&found));
+    let _flush = stderr::FlushOnExit;
     let result = match cli.unwrap_or_else(|error| error.exit()).command {
         Command::Run(args) => commands::run(&args),
         Command::Check(args) => commands::check(&args),
@@ -32,6 +33,5 @@ fn main() -> ExitCode {
     if let Err(fatal) = &result {
         stderr::write_last(&fatal.to_string());
     }
-    stderr::finish();
     result.map_or_else(|fatal| fatal.exit, |()| Exit::Done).into()
 }

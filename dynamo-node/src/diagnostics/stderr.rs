@@ -1,31 +1,33 @@
-//! Non-blocking standard error: lines go through a bounded queue to a writer thread.
+//! Non-blocking standard error: lines go through the bounded queue of `tracing_appender` to a writer thread.
 //!
 //! If the reader stalls or the disk is full, lines are dropped. Their count is logged once writing resumes.
 
-use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::os::fd::AsFd;
-use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tracing::{Level, Metadata};
+use tracing_appender::non_blocking::{ErrorCounter, NonBlocking, NonBlockingBuilder};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
-/// The queue's capacity: a few thousand lines, enough to cover a restart of the log collector.
-const BYTES_MAX: usize = 1024 * 1024;
+/// The queue's capacity: about a megabyte, enough to cover a restart of the log collector.
+const LINES_MAX: usize = 4096;
 
 /// How long an exiting process waits for the queue to drain.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The retry delay for a full non-blocking pipe.
-const RETRY_DELAY: Duration = Duration::from_millis(10);
+/// How often a full non-blocking pipe is retried, or a draining queue checked.
+const RETRY_DELAY: Duration = Duration::from_millis(2);
 
 /// The process-wide queue.
-static STANDARD_ERROR: LazyLock<Arc<Lines>> = LazyLock::new(|| {
+static STANDARD_ERROR: LazyLock<Lines> = LazyLock::new(|| {
     // Use a duplicate descriptor: `io::Stderr` holds its lock during a blocked write, which would block other
     // threads.
     match io::stderr().as_fd().try_clone_to_owned() {
@@ -39,9 +41,14 @@ pub fn write(lines: &str) {
     STANDARD_ERROR.write(lines.as_bytes());
 }
 
-/// Waits for the queue to drain, with a timeout. Call it just before exiting.
-pub fn finish() {
-    STANDARD_ERROR.finish(FLUSH_TIMEOUT);
+/// Waits for the queue to drain when it is dropped, with a timeout. `main` holds it, so that a panic is logged too.
+#[derive(Debug)]
+pub struct FlushOnExit;
+
+impl Drop for FlushOnExit {
+    fn drop(&mut self) {
+        STANDARD_ERROR.drain(FLUSH_TIMEOUT);
+    }
 }
 
 /// A writer for standard error that never blocks or fails.
@@ -81,7 +88,7 @@ pub fn write_last(text: &str) {
     } else {
         with_priority(Level::ERROR, format!("{text}\n"))
     };
-    STANDARD_ERROR.write_last(line.into_bytes());
+    STANDARD_ERROR.write_last(line.as_bytes(), FLUSH_TIMEOUT);
 }
 
 /// Formats a log line without going through `tracing`.
@@ -114,143 +121,131 @@ fn with_priority(level: Level, text: String) -> String {
     text.split_inclusive('\n').flat_map(|line| [prefix, line]).collect()
 }
 
-/// The queue shared with the writer thread.
-#[derive(Debug, Default)]
+/// The sending side of the queue.
 struct Lines {
-    queue: Mutex<Queue>,
-    changed: Condvar,
+    queue: NonBlocking,
+    counts: Arc<Counts>,
+    is_closed: AtomicBool,
 }
 
-#[derive(Debug, Default)]
-struct Queue {
-    waiting: VecDeque<Entry>,
-    bytes: usize,
-    is_writing: bool,
-    is_closed: bool,
+/// What became of the lines.
+#[derive(Default)]
+struct Counts {
+    offered: AtomicUsize,
+    /// Those that found the queue full.
+    refused: OnceLock<ErrorCounter>,
+    /// Those that the writer thread had taken when it last emptied the queue.
+    flushed: AtomicUsize,
 }
 
-#[derive(Debug)]
-enum Entry {
-    Line(Vec<u8>),
-    /// The number of lines dropped at this position.
-    Gap(u64),
+impl Counts {
+    fn refused(&self) -> usize {
+        self.refused.get().map_or(0, ErrorCounter::dropped_lines)
+    }
 }
 
 impl Lines {
     /// Starts the writer thread.
-    fn start(out: impl Write + Send + 'static) -> Arc<Self> {
-        let lines = Arc::new(Self::default());
-        let shared = Arc::clone(&lines);
-        let sink = Sink { out, lost: 0, reason: String::new(), is_torn: false };
-        // If the thread cannot be spawned, nothing is logged: there is no non-blocking way to report that.
-        let _ = thread::Builder::new().name("log".into()).spawn(move || shared.run(sink));
-        lines
-    }
-
-    fn write_last(&self, line: Vec<u8>) {
-        let mut queue = self.lock();
-        queue.is_closed = true;
-        queue.bytes += line.len();
-        queue.waiting.push_back(Entry::Line(line));
-        self.changed.notify_all();
+    fn start(out: impl Write + Send + 'static) -> Self {
+        let counts = Arc::new(Counts::default());
+        let sink =
+            Sink { out, counts: Arc::clone(&counts), taken: 0, reported: 0, failed: None, is_torn: false };
+        let (queue, guard) =
+            NonBlockingBuilder::default().buffered_lines_limit(LINES_MAX).thread_name("log").finish(sink);
+        // If the queue is full, dropping the guard prints to standard output, which may be the same blocked pipe.
+        std::mem::forget(guard);
+        counts.refused.get_or_init(|| queue.error_counter());
+        Self { queue, counts, is_closed: AtomicBool::new(false) }
     }
 
     fn write(&self, line: &[u8]) {
-        let mut queue = self.lock();
-        if queue.is_closed {
-            return;
-        }
-        if queue.bytes == 0 || queue.bytes + line.len() <= BYTES_MAX {
-            queue.bytes += line.len();
-            queue.waiting.push_back(Entry::Line(line.to_owned()));
-        } else if let Some(Entry::Gap(lines)) = queue.waiting.back_mut() {
-            *lines += 1;
-        } else {
-            queue.waiting.push_back(Entry::Gap(1));
-        }
-        self.changed.notify_all();
-    }
-
-    fn finish(&self, limit: Duration) {
-        let is_busy = |queue: &mut Queue| queue.is_writing || !queue.waiting.is_empty();
-        drop(self.changed.wait_timeout_while(self.lock(), limit, is_busy));
-    }
-
-    /// Writes queued lines until the process exits.
-    fn run(&self, mut sink: Sink<impl Write>) {
-        loop {
-            match self.next() {
-                Entry::Line(line) => sink.line(&line),
-                Entry::Gap(lines) => sink.gap(lines),
-            }
+        if !self.is_closed.load(Relaxed) {
+            self.offer(line);
         }
     }
 
-    /// Marks the previous entry as written, and waits for the next.
-    fn next(&self) -> Entry {
-        let mut queue = self.lock();
-        queue.is_writing = false;
-        self.changed.notify_all();
-        loop {
-            if let Some(next) = queue.waiting.pop_front() {
-                if let Entry::Line(line) = &next {
-                    queue.bytes -= line.len();
-                }
-                queue.is_writing = true;
-                return next;
-            }
-            queue = self.changed.wait(queue).unwrap_or_else(PoisonError::into_inner);
-        }
+    /// Waits up to `limit` for room in the queue.
+    fn write_last(&self, line: &[u8], limit: Duration) {
+        self.is_closed.store(true, Relaxed);
+        self.drain(limit);
+        self.offer(line);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    fn offer(&self, line: &[u8]) {
+        self.counts.offered.fetch_add(1, Relaxed);
+        // A full queue counts the line instead of failing.
+        _ = self.queue.clone().write_all(line);
+    }
+
+    fn drain(&self, limit: Duration) {
+        let began = Instant::now();
+        let offered = self.counts.offered.load(Relaxed);
+        while self.counts.flushed.load(Relaxed) + self.counts.refused() < offered && began.elapsed() < limit {
+            thread::sleep(RETRY_DELAY);
+        }
     }
 }
 
-/// The output stream, with its count of dropped lines.
+/// The output stream, which reports the lines that were dropped.
 struct Sink<W> {
     out: W,
-    /// Dropped lines that have not been reported yet.
-    lost: u64,
-    /// Why the last line was dropped.
-    reason: String,
+    counts: Arc<Counts>,
+    taken: usize,
+    /// How many of the refused lines have been reported.
+    reported: usize,
+    /// The number of failed lines that have not been reported yet, and the last error.
+    failed: Option<(usize, io::Error)>,
     /// Whether the last line was only partly written.
     is_torn: bool,
 }
 
+impl<W: Write> Write for Sink<W> {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        if let Err(error) = self.report_failed().and_then(|()| self.write_line(line)) {
+            let earlier = self.failed.take().map_or(0, |(lines, _)| lines);
+            self.failed = Some((earlier + 1, error));
+        }
+        self.taken += 1;
+        // A reader that is always too slow never empties the queue.
+        if self.taken.is_multiple_of(LINES_MAX) {
+            self.report_refused();
+        }
+        Ok(line.len())
+    }
+
+    /// Called whenever the queue is empty.
+    fn flush(&mut self) -> io::Result<()> {
+        self.report_refused();
+        self.counts.flushed.store(self.taken, Relaxed);
+        Ok(())
+    }
+}
+
 impl<W: Write> Sink<W> {
-    fn line(&mut self, line: &[u8]) {
-        if let Err(error) = self.report_dropped().and_then(|()| self.write(line)) {
-            self.lost += 1;
-            self.reason = error.to_string();
+    fn report_refused(&mut self) {
+        let refused = self.counts.refused();
+        let lines = refused - self.reported;
+        if lines > 0 && self.write_line(dropped(lines, "standard error was blocked").as_bytes()).is_ok() {
+            self.reported = refused;
         }
     }
 
-    fn gap(&mut self, lines: u64) {
-        self.lost += lines;
-        "standard error was blocked".clone_into(&mut self.reason);
-        // Retried with the next line.
-        let _ = self.report_dropped();
-    }
-
-    fn report_dropped(&mut self) -> io::Result<()> {
-        if self.lost > 0 {
-            let text = format!("{} log lines dropped: {}", self.lost, self.reason);
-            self.write(stamped(Level::WARN, &text).as_bytes())?;
-            self.lost = 0;
+    fn report_failed(&mut self) -> io::Result<()> {
+        if let Some((lines, error)) = &self.failed {
+            self.write_line(dropped(*lines, &error.to_string()).as_bytes())?;
+            self.failed = None;
         }
         Ok(())
     }
 
-    fn write(&mut self, line: &[u8]) -> io::Result<()> {
+    fn write_line(&mut self, line: &[u8]) -> io::Result<()> {
         if self.is_torn {
-            self.write_all(b"\n")?;
+            self.write_fully(b"\n")?;
         }
-        self.write_all(line)
+        self.write_fully(line)
     }
 
-    fn write_all(&mut self, mut rest: &[u8]) -> io::Result<()> {
+    fn write_fully(&mut self, mut rest: &[u8]) -> io::Result<()> {
         while !rest.is_empty() {
             match self.out.write(rest) {
                 Ok(0) => return Err(ErrorKind::WriteZero.into()),
@@ -265,6 +260,10 @@ impl<W: Write> Sink<W> {
         }
         Ok(())
     }
+}
+
+fn dropped(lines: usize, reason: &str) -> String {
+    stamped(Level::WARN, &format!("{lines} log lines dropped: {reason}"))
 }
 
 #[cfg(test)]
@@ -294,7 +293,7 @@ mod tests {
         }
     }
 
-    fn lines() -> (Arc<Lines>, Sender<io::Result<usize>>, Receiver<String>) {
+    fn lines() -> (Lines, Sender<io::Result<usize>>, Receiver<String>) {
         let (gate, results) = mpsc::channel();
         let (taken, read) = mpsc::channel();
         (Lines::start(GatedSink { results, taken }), gate, read)
@@ -303,23 +302,18 @@ mod tests {
     #[test]
     fn full_queue_drops_lines_and_reports_the_count() {
         let (lines, gate, read) = lines();
-        let long = "x".repeat(BYTES_MAX / 4 - 1) + "\n";
-        lines.write(b"first\n");
-        // Wait until the writer has dequeued the first line.
-        while !lines.lock().waiting.is_empty() {
-            thread::yield_now();
-        }
-        for _ in 0..7 {
-            lines.write(long.as_bytes());
-        }
+        let offered = LINES_MAX + 10;
+        (0..offered).for_each(|_| lines.write(b"line\n"));
         drop(gate);
-        lines.finish(TIMEOUT);
-        lines.write(b"last\n");
-        lines.finish(TIMEOUT);
+        lines.write_last(b"fatal\n", TIMEOUT);
+        lines.drain(TIMEOUT);
         let read: Vec<String> = read.try_iter().collect();
-        assert_eq!((read.len(), read[0].as_str(), read[6].as_str()), (7, "first\n", "last\n"));
-        assert!(read[1..5].iter().all(|line| *line == long));
-        assert!(read[5].contains("WARN") && read[5].contains(" 3 log lines dropped"), "{}", read[5]);
+        // The writer thread may have taken one line before the queue filled up.
+        let kept = read.iter().filter(|line| *line == "line\n").count();
+        assert!((LINES_MAX..=LINES_MAX + 1).contains(&kept), "{kept}");
+        let report = format!(" WARN {} log lines dropped: standard error was blocked\n", offered - kept);
+        assert_eq!(read.iter().filter(|line| line.ends_with(&report)).count(), 1);
+        assert_eq!(read.last().unwrap(), "fatal\n");
     }
 
     #[test]
@@ -332,10 +326,10 @@ mod tests {
         }
         lines.write(b"one\n");
         lines.write(b"two\n");
-        lines.finish(TIMEOUT);
+        lines.drain(TIMEOUT);
         drop(gate);
         lines.write(b"three\n");
-        lines.finish(TIMEOUT);
+        lines.drain(TIMEOUT);
         let read = read.try_iter().collect::<String>();
         let [torn, report, last] = read.lines().collect::<Vec<_>>()[..] else { panic!("{read}") };
         assert_eq!((torn, last), ("on", "three"));
@@ -345,8 +339,9 @@ mod tests {
     #[test]
     fn stalled_reader_does_not_block_logging() {
         let (lines, _gate, read) = lines();
-        lines.write(b"one\n");
-        lines.finish(Duration::ZERO);
+        (0..2 * LINES_MAX).for_each(|_| lines.write(b"line\n"));
+        lines.write_last(b"fatal\n", Duration::ZERO);
+        lines.drain(Duration::ZERO);
         assert_eq!(read.try_iter().count(), 0);
     }
 
@@ -355,9 +350,9 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let lines = Lines::start(file.reopen().unwrap());
         lines.write(b"ready\n");
-        lines.write_last(b"error\n".to_vec());
+        lines.write_last(b"error\n", TIMEOUT);
         lines.write(b"late\n");
-        lines.finish(Duration::from_mins(1));
+        lines.drain(TIMEOUT);
         assert_eq!(std::fs::read_to_string(file).unwrap(), "ready\nerror\n");
     }
 }
