@@ -3,6 +3,9 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use procfs_core::FromRead;
+use procfs_core::process::{Io, Stat, Status};
+
 use crate::report::print_error;
 
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(50);
@@ -35,17 +38,18 @@ impl Cost {
     /// a fork shares. A process that has exited counts as zero.
     pub(crate) fn of(processes: &[u32]) -> Self {
         processes.iter().fold(Self::default(), |sum, pid| {
-            let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
-            let io = read("io");
-            let children: Vec<u32> =
-                read(&format!("task/{pid}/children")).split_whitespace().flat_map(str::parse).collect();
-            let children = Self::of(&children);
+            let file = |name: &str| format!("/proc/{pid}/{name}");
+            let io = Io::from_file(file("io")).ok();
+            let stat = Stat::from_file(file("stat")).ok();
+            let resident_kib = Status::from_file(file("status")).ok().and_then(|status| status.vmrss);
+            let children = fs::read_to_string(file(&format!("task/{pid}/children"))).unwrap_or_default();
+            let children = Self::of(&children.split_whitespace().flat_map(str::parse).collect::<Vec<_>>());
             Self {
-                cpu: sum.cpu + children.cpu + cpu(&read("stat")),
-                written_bytes: sum.written_bytes + children.written_bytes + number_after(&io, "write_bytes:"),
-                reads: sum.reads + number_after(&io, "syscr:"),
-                read_bytes: sum.read_bytes + number_after(&io, "rchar:"),
-                memory_bytes: sum.memory_bytes + 1024 * number_after(&read("status"), "VmRSS:"),
+                cpu: sum.cpu + children.cpu + stat.as_ref().map_or_default(cpu),
+                written_bytes: sum.written_bytes + children.written_bytes + io.map_or(0, |io| io.write_bytes),
+                reads: sum.reads + io.map_or(0, |io| io.syscr),
+                read_bytes: sum.read_bytes + io.map_or(0, |io| io.rchar),
+                memory_bytes: sum.memory_bytes + 1024 * resident_kib.unwrap_or(0),
             }
         })
     }
@@ -86,35 +90,18 @@ impl Cost {
 
 /// The largest resident set size that a process has had.
 pub(crate) fn peak_memory_bytes(pid: u32) -> std::io::Result<u64> {
-    Ok(1024 * number_after(&fs::read_to_string(format!("/proc/{pid}/status"))?, "VmHWM:"))
+    let status = Status::from_file(format!("/proc/{pid}/status")).map_err(std::io::Error::other)?;
+    Ok(1024 * status.vmhwm.unwrap_or(0))
 }
 
 /// Includes reaped children. Assumes 100 clock ticks per second, as on all common Linux platforms.
-fn cpu(stat: &str) -> Duration {
-    // The process name may contain parentheses and spaces, so fields are counted from the last `)`.
-    let after_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks = after_name.split_whitespace().skip(11).take(4).flat_map(str::parse::<u64>);
-    Duration::from_millis(10 * ticks.sum::<u64>())
-}
-
-pub(crate) fn number_after(text: &str, name: &str) -> u64 {
-    // `cancelled_write_bytes` ends like `write_bytes`.
-    let line = text.lines().find_map(|line| line.strip_prefix(name));
-    line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or_default()
+fn cpu(stat: &Stat) -> Duration {
+    Duration::from_millis(10 * (stat.utime + stat.stime).saturating_add_signed(stat.cutime + stat.cstime))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn parses_proc_files() {
-        let stat = "7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 250 50 0 0 20 0 1 0 100 1000 10";
-        assert_eq!(cpu(stat), Duration::from_secs(3));
-        let io = "wchar: 5\nwrite_bytes: 4096\ncancelled_write_bytes: 7\n";
-        assert_eq!(number_after(io, "write_bytes:"), 4096);
-        assert_eq!(number_after("VmRSS:\t  12 kB\n", "VmRSS:"), 12);
-    }
 
     #[tokio::test]
     async fn background_work_after_a_turn_is_counted() {

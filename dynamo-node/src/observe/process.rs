@@ -8,6 +8,8 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Instant;
 
 use dynamo_types::wire::node::{NodeReport, ProcessUsage};
+use procfs_core::process::{Io, Stat};
+use procfs_core::{FromRead, ProcessCGroup, ProcessCGroups};
 use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
 
@@ -62,17 +64,12 @@ pub(crate) fn sample() {
 
 /// Usage since the process started.
 pub(super) fn totals() -> ProcessUsage {
-    parse_totals(&read(STAT.as_ref()).unwrap_or_default(), &read(IO.as_ref()).unwrap_or_default())
-}
-
-fn parse_totals(stat: &str, io: &str) -> ProcessUsage {
-    // Fields are counted after the program's name, which may contain spaces and parentheses.
-    let ticks = |field| stat.rsplit_once(')')?.1.split_whitespace().nth(field)?.parse::<u64>().ok();
-    let bytes = |field: &str| io.lines().find_map(|line| line.strip_prefix(field))?.trim().parse().ok();
+    let stat: Option<Stat> = parse(STAT.as_ref());
+    let io: Option<Io> = parse(IO.as_ref());
     let mut usage = ProcessUsage::default();
-    usage.cpu_us = ticks(11).zip(ticks(12)).map(|(user, system)| (user + system) * TICK_US);
-    usage.disk_read_bytes = bytes("read_bytes:");
-    usage.disk_write_bytes = bytes("write_bytes:");
+    usage.cpu_us = stat.map(|stat| (stat.utime + stat.stime) * TICK_US);
+    usage.disk_read_bytes = io.map(|io| io.read_bytes);
+    usage.disk_write_bytes = io.map(|io| io.write_bytes);
     usage
 }
 
@@ -122,17 +119,25 @@ fn read(file: Option<&File>) -> Option<String> {
     Some(String::from_utf8_lossy(bytes.get(..length)?).into_owned())
 }
 
+fn parse<T: FromRead>(file: Option<&File>) -> Option<T> {
+    T::from_read(read(file)?.as_bytes()).ok()
+}
+
+/// Reads one size. The parsers of `procfs` fail if any other field is missing, as some are under gVisor.
 fn bytes_of(text: &str, field: &str) -> Option<u64> {
     let kibibytes = text.lines().find_map(|line| line.strip_prefix(field))?;
     kibibytes.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
 }
 
-/// The lowest limit of this process's cgroup and its ancestors, under cgroup v2 or v1. `root` is `/` except in tests.
+/// The cgroups of this process. `root` is `/` except in tests.
+pub(crate) fn cgroups(root: &Path) -> Vec<ProcessCGroup> {
+    ProcessCGroups::from_file(root.join("proc/self/cgroup")).map_or_default(|groups| groups.0)
+}
+
+/// The lowest limit of this process's cgroup and its ancestors, under cgroup v2 or v1.
 pub(crate) fn cgroup_limit(root: &Path) -> Option<u64> {
-    let cgroups = fs::read_to_string(root.join("proc/self/cgroup")).ok()?;
-    let limits = cgroups.lines().filter_map(|line| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
-        let (mount, files) = match controllers {
+    let limits = cgroups(root).into_iter().filter_map(|group| {
+        let (mount, files) = match group.controllers.join(",").as_str() {
             "" => ("sys/fs/cgroup", ["memory.max", "memory.high"]),
             // The statistics include the limits of ancestors that a container cannot see.
             "memory" => ("sys/fs/cgroup/memory", ["memory.limit_in_bytes", "memory.stat"]),
@@ -142,7 +147,7 @@ pub(crate) fn cgroup_limit(root: &Path) -> Option<u64> {
             let text = fs::read_to_string(root.join(mount).join(file)).ok()?;
             text.lines().find_map(|line| line.trim_start_matches("hierarchical_memory_limit ").parse().ok())
         };
-        Path::new(group)
+        Path::new(group.pathname.trim_start_matches('/'))
             .ancestors()
             .flat_map(|group| files.map(|file| group.join(file)))
             .filter_map(limit)
@@ -187,9 +192,10 @@ mod tests {
     fn rates_need_two_readings() {
         let start = Instant::now();
         let reading = |second: u64| {
-            let stat = format!("7 (a) b) S 1 7 7 0 -1 0 9 9 9 9 {} {} 9 9", second * 20, second * 5);
-            let io = format!("cancelled_write_bytes: 9\nwrite_bytes: {}\n", second * 4096);
-            (start + std::time::Duration::from_secs(second), parse_totals(&stat, &io))
+            let mut usage = ProcessUsage::default();
+            usage.cpu_us = Some(second * 250_000);
+            usage.disk_write_bytes = Some(second * 4096);
+            (start + std::time::Duration::from_secs(second), usage)
         };
         assert_eq!(per_second(&[reading(1)].into()), ProcessUsage::default());
         let rates = per_second(&[reading(5), reading(1)].into());
@@ -201,7 +207,8 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn reads_resident_memory() {
+    fn reads_resident_memory_and_processor_time() {
+        assert!(totals().cpu_us.is_some());
         assert!(resident_bytes().unwrap() > 1024 * 1024);
     }
 }

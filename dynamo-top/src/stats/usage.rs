@@ -1,8 +1,9 @@
 //! This process's CPU and memory usage, read from `/proc`.
 
-use std::fs;
 use std::time::Instant;
 
+use procfs_core::FromRead;
+use procfs_core::process::{Stat, Status};
 use serde::Serialize;
 
 /// `USER_HZ`, the unit of CPU times in `/proc`.
@@ -25,16 +26,12 @@ impl Meter {
     /// Usage since the previous reading; `None` on the first call or if `/proc` is unavailable.
     pub fn read(&mut self) -> Option<ResourceUsage> {
         let now_ms = u64::try_from(self.began.elapsed().as_millis()).ok()?;
-        let stat = fs::read_to_string("/proc/self/stat").ok()?;
-        let memory = fs::read_to_string("/proc/self/status").ok()?;
-        self.measured(now_ms, &stat, &memory)
+        let stat = Stat::from_file("/proc/self/stat").ok()?;
+        let kib = Status::from_file("/proc/self/status").ok()?.vmrss?;
+        self.measured(now_ms, stat.utime + stat.stime, kib)
     }
 
-    fn measured(&mut self, now_ms: u64, stat: &str, memory: &str) -> Option<ResourceUsage> {
-        // The process name may contain any character, so count fields from its closing parenthesis.
-        let fields = stat.rsplit(')').next()?.split_whitespace();
-        let ticks = fields.skip(11).take(2).flat_map(str::parse::<u64>).sum();
-        let kib: u64 = memory.split_once("VmRSS:")?.1.split_whitespace().next()?.parse().ok()?;
+    fn measured(&mut self, now_ms: u64, ticks: u64, kib: u64) -> Option<ResourceUsage> {
         let (before_ms, before) = self.last.replace((now_ms, ticks))?;
         let passed_ms = now_ms.checked_sub(before_ms).filter(|passed| *passed > 0)?;
         #[expect(clippy::cast_precision_loss, reason = "a percentage")]
@@ -57,15 +54,10 @@ mod tests {
 
     #[test]
     fn computes_cpu_share_between_readings() {
-        let stat = |user: u64| format!("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 {user} 3 0 0 20 0");
         let mut meter = Meter::default();
-        assert_eq!(meter.measured(1_000, &stat(10), "VmRSS:\t20 kB"), None);
-        let cost = meter.measured(11_000, &stat(20), "VmRSS:\t20 kB").unwrap();
+        assert_eq!(meter.measured(1_000, 10, 20), None);
+        let cost = meter.measured(11_000, 20, 20).unwrap();
         assert!((cost.cpu_percent - 1.0).abs() < 1e-9, "{cost:?}");
         assert_eq!(cost.resident_bytes, 5 * 4_096);
-        assert_eq!(
-            meter.measured(12_000, "nonsense", "VmRSS:\t20 kB").map(|cost| cost.resident_bytes),
-            Some(20_480)
-        );
     }
 }

@@ -6,7 +6,8 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use crate::cost::number_after;
+use procfs_core::FromRead;
+use procfs_core::process::{Io, Schedstat};
 
 /// A flush has a thread of its own, whose counters vanish when it ends.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
@@ -87,12 +88,11 @@ impl Threads {
         let period = self.sampled_at.replace(now).unwrap_or(now)..now;
         let tasks = self.processes.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));
         for task in tasks.flatten().flatten() {
-            let read = |file| fs::read_to_string(task.path().join(file)).unwrap_or_default();
             let thread = self.seen.entry(task.path()).or_default();
             thread.samples += 1;
             // A new thread has its parent's name at first.
             if thread.role.is_none() && thread.samples <= 3 {
-                thread.role = role(read("comm").trim());
+                thread.role = role(fs::read_to_string(task.path().join("comm")).unwrap_or_default().trim());
                 used.flushes += u64::from(thread.role == Some(Role::Flush));
             }
             let Some(role) = thread.role else { continue };
@@ -100,8 +100,11 @@ impl Threads {
             if !is_complete && !is_traced && role != Role::Flush {
                 continue;
             }
-            let cpu = Duration::from_nanos(advance(&mut thread.cpu_ns, number_after(&read("schedstat"), "")));
-            let bytes = advance(&mut thread.written_bytes, number_after(&read("io"), "write_bytes:"));
+            let cpu_ns =
+                Schedstat::from_file(task.path().join("schedstat")).map_or(0, |stat| stat.sum_exec_runtime);
+            let written_bytes = Io::from_file(task.path().join("io")).map_or(0, |io| io.write_bytes);
+            let cpu = Duration::from_nanos(advance(&mut thread.cpu_ns, cpu_ns));
+            let bytes = advance(&mut thread.written_bytes, written_bytes);
             let is_active = match role {
                 Role::Writer => false,
                 Role::Flush => true,

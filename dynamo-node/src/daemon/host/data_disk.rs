@@ -69,7 +69,7 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
     let entries = fstab.lines().filter(|line| !line.trim_start().starts_with('#'));
     let is_missing = |point: &PathBuf| point.parent().is_some() && !mounts.is_mount_point(point);
     let point = entries
-        .map(|line| line.split_whitespace().map(unescape))
+        .map(|line| line.split_whitespace().map(unescape).map(PathBuf::from))
         .filter_map(|mut fields| fields.next().zip(fields.next()))
         .filter(|(source, point)| source != point && point.is_absolute())
         .map(|(_, point)| real_path(&point))

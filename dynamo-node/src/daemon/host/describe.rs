@@ -1,7 +1,7 @@
 //! Describes where and how this node runs, so that findings can name real commands and paths.
 
+use std::env;
 use std::path::Path;
-use std::{env, fs};
 
 use dynamo_cli::sandbox::is_service;
 use dynamo_files::host_name;
@@ -9,6 +9,7 @@ use dynamo_transport::Identity;
 use dynamo_types::wire::vitals::Machine;
 
 use crate::config::Config;
+use crate::observe::process;
 
 /// Describes this process and its files.
 pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
@@ -32,11 +33,11 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
         start.splice(..0, std::iter::once("env".to_owned()).chain(variables));
     }
     // Children of other services have their cgroup too, such as a node that was started over SSH.
-    let cgroups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let cgroups = process::cgroups(Path::new("/"));
     Machine {
         host: host_name(),
         pid: std::process::id(),
-        unit: match unit(&cgroups) {
+        unit: match cgroups.iter().find_map(|group| unit(&group.pathname)) {
             Some(unit) if is_service() => Some(unit.to_owned()),
             _ => None,
         },
@@ -50,9 +51,11 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
     }
 }
 
-fn unit(cgroups: &str) -> Option<&str> {
-    let of_system = cgroups.lines().filter(|line| !line.contains("/user@"));
-    of_system.filter_map(|line| line.rsplit('/').next()).find_map(|name| name.strip_suffix(".service"))
+fn unit(cgroup: &str) -> Option<&str> {
+    if cgroup.contains("/user@") {
+        return None;
+    }
+    cgroup.rsplit('/').next()?.strip_suffix(".service")
 }
 
 fn absolute(path: &Path) -> String {
@@ -65,8 +68,8 @@ mod tests {
 
     #[test]
     fn only_system_units_are_reported() {
-        assert_eq!(unit("0::/system.slice/system-dynamo.slice/dynamo@a.service\n"), Some("dynamo@a"));
-        assert_eq!(unit("0::/user.slice/user-1.slice/user@1.service/app.slice/dynamo.service\n"), None);
-        assert_eq!(unit("0::/\n"), None);
+        assert_eq!(unit("/system.slice/system-dynamo.slice/dynamo@a.service"), Some("dynamo@a"));
+        assert_eq!(unit("/user.slice/user-1.slice/user@1.service/app.slice/dynamo.service"), None);
+        assert_eq!(unit("/"), None);
     }
 }

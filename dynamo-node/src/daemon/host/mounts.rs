@@ -3,17 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-#[derive(Debug)]
-struct Mount {
-    device: String,
-    /// The mounted directory, within its file system.
-    root: PathBuf,
-    point: PathBuf,
-    kind: String,
-}
+use procfs_core::process::MountInfo;
 
 #[derive(Debug)]
-pub(crate) struct Mounts(Vec<Mount>);
+pub(crate) struct Mounts(Vec<MountInfo>);
 
 impl Mounts {
     pub(crate) fn read() -> Self {
@@ -21,19 +14,13 @@ impl Mounts {
     }
 
     pub(super) fn parse(text: &str) -> Self {
-        let mount = |line: &str| {
-            let mut fields = line.split(' ').skip(2);
-            let device = fields.next()?.to_owned();
-            let root = unescape(fields.next()?);
-            let point = unescape(fields.next()?);
-            Some(Mount {
-                device,
-                root,
-                point,
-                kind: fields.skip_while(|field| *field != "-").nth(1)?.to_owned(),
-            })
+        let mounts = text.lines().filter_map(|line| MountInfo::from_line(line).ok());
+        let unescaped = |mount: MountInfo| MountInfo {
+            root: unescape(&mount.root),
+            mount_point: unescape(&mount.mount_point.to_string_lossy()).into(),
+            ..mount
         };
-        Self(text.lines().filter_map(mount).collect())
+        Self(mounts.map(unescaped).collect())
     }
 
     pub(super) fn is_known(&self) -> bool {
@@ -53,18 +40,18 @@ impl Mounts {
 
     /// The type of the file system, such as `ext4`.
     pub(crate) fn kind_of(&self, path: &Path) -> Option<&str> {
-        self.containing(&real_path(path)).map(|mount| mount.kind.as_str())
+        self.containing(&real_path(path)).map(|mount| mount.fs_type.as_str())
     }
 
     /// The device, and the path within its file system.
     pub(super) fn locate(&self, path: &Path) -> Option<(&str, PathBuf)> {
         let mount = self.containing(path)?;
-        Some((&mount.device, mount.root.join(path.strip_prefix(&mount.point).ok()?)))
+        Some((&mount.majmin, Path::new(&mount.root).join(path.strip_prefix(&mount.mount_point).ok()?)))
     }
 
-    fn containing(&self, path: &Path) -> Option<&Mount> {
-        let above = self.0.iter().filter(|mount| path.starts_with(&mount.point));
-        above.max_by_key(|mount| mount.point.as_os_str().len())
+    fn containing(&self, path: &Path) -> Option<&MountInfo> {
+        let above = self.0.iter().filter(|mount| path.starts_with(&mount.mount_point));
+        above.max_by_key(|mount| mount.mount_point.as_os_str().len())
     }
 }
 
@@ -76,8 +63,8 @@ pub(super) fn real_path(path: &Path) -> PathBuf {
 }
 
 /// Decodes a path in the mount table or in `fstab`.
-pub(super) fn unescape(field: &str) -> PathBuf {
-    field.replace(r"\040", " ").replace(r"\011", "\t").replace(r"\012", "\n").replace(r"\134", r"\").into()
+pub(super) fn unescape(field: &str) -> String {
+    field.replace(r"\040", " ").replace(r"\011", "\t").replace(r"\012", "\n").replace(r"\134", r"\")
 }
 
 #[cfg(test)]

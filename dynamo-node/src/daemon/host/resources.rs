@@ -58,12 +58,11 @@ fn throttled_percent(root: &Path, wait: impl FnOnce()) -> Option<u64> {
         let field = |name| text.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok());
         field("nr_periods ").zip(field("nr_throttled ").filter(|&count| count > 0))
     };
-    let cgroups = fs::read_to_string(root.join("proc/self/cgroup")).ok()?;
-    let groups = cgroups.lines().filter_map(|line| line.split_once(':')?.1.split_once(":/"));
-    let files = groups.flat_map(|(controllers, group)| {
-        Path::new(group)
-            .ancestors()
-            .map(move |group| root.join("sys/fs/cgroup").join(controllers).join(group).join("cpu.stat"))
+    let cgroups = process::cgroups(root);
+    let files = cgroups.iter().flat_map(|group| {
+        let mount = root.join("sys/fs/cgroup").join(group.controllers.join(","));
+        let ancestors = Path::new(group.pathname.trim_start_matches('/')).ancestors();
+        ancestors.map(move |group| mount.join(group).join("cpu.stat"))
     });
     let before: Vec<_> = files.filter_map(|file| Some((read(&file)?, file))).collect();
     if !before.is_empty() {
