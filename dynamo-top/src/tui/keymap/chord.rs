@@ -1,8 +1,9 @@
-//! Parses and formats a key with modifiers: `q`, `ctrl-c`, `shift-tab`, `space`, `pageup`, `f5`.
+//! A key with modifiers, such as `q`, `ctrl-c`, `shift-tab`, `space` or `f5`. `crokey` parses and formats the names.
 
 use std::fmt;
 use std::str::FromStr;
 
+use crokey::KeyCombination;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use crate::tui::glyphs::Glyphs;
@@ -14,37 +15,13 @@ pub struct Chord {
     modifiers: KeyModifiers,
 }
 
-const NAMED: [(&str, KeyCode); 17] = [
-    ("space", KeyCode::Char(' ')),
-    ("enter", KeyCode::Enter),
-    ("tab", KeyCode::Tab),
-    ("esc", KeyCode::Esc),
-    ("backspace", KeyCode::Backspace),
-    ("delete", KeyCode::Delete),
-    ("insert", KeyCode::Insert),
-    ("left", KeyCode::Left),
-    ("right", KeyCode::Right),
-    ("up", KeyCode::Up),
-    ("down", KeyCode::Down),
-    ("home", KeyCode::Home),
-    ("end", KeyCode::End),
-    ("pageup", KeyCode::PageUp),
-    ("pagedown", KeyCode::PageDown),
-    ("minus", KeyCode::Char('-')),
-    ("plus", KeyCode::Char('+')),
-];
-
-const MODIFIERS: [(&str, KeyModifiers); 3] =
-    [("ctrl-", KeyModifiers::CONTROL), ("alt-", KeyModifiers::ALT), ("shift-", KeyModifiers::SHIFT)];
-
 /// An unrecognised key name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("invalid key `{0}`: expected one character, f1 to f12, or {names}, optionally prefixed with ctrl-, alt- or shift-", names = names())]
+#[error(
+    "invalid key `{0}`: expected one character, or a name such as space, enter, esc, left, pageup or f5, optionally \
+     prefixed with ctrl-, alt- or shift-"
+)]
 pub struct InvalidKey(String);
-
-fn names() -> String {
-    NAMED.map(|(name, _)| name).join(", ")
-}
 
 impl Chord {
     /// A key without modifiers.
@@ -82,27 +59,22 @@ impl Chord {
         }
         sign.to_owned()
     }
+}
 
+impl From<KeyEvent> for Chord {
     /// Normalizes Shift: a character's case already encodes it, and some terminals send Shift-Tab as a
     /// separate key.
-    fn normalized(self) -> Self {
-        let known = KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SHIFT;
-        let modifiers = self.modifiers & known;
-        match self.code {
+    fn from(KeyEvent { code, modifiers, .. }: KeyEvent) -> Self {
+        let modifiers = modifiers & (KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SHIFT);
+        match code {
             KeyCode::BackTab => Self { code: KeyCode::Tab, modifiers: modifiers | KeyModifiers::SHIFT },
             KeyCode::Char(letter) if modifiers.contains(KeyModifiers::CONTROL) => {
                 let code = KeyCode::Char(letter.to_ascii_lowercase());
                 Self { code, modifiers: modifiers - KeyModifiers::SHIFT }
             }
-            KeyCode::Char(_) => Self { code: self.code, modifiers: modifiers - KeyModifiers::SHIFT },
-            code => Self { code, modifiers },
+            KeyCode::Char(_) => Self { code, modifiers: modifiers - KeyModifiers::SHIFT },
+            _ => Self { code, modifiers },
         }
-    }
-}
-
-impl From<KeyEvent> for Chord {
-    fn from(key: KeyEvent) -> Self {
-        Self { code: key.code, modifiers: key.modifiers }.normalized()
     }
 }
 
@@ -110,59 +82,30 @@ impl FromStr for Chord {
     type Err = InvalidKey;
 
     fn from_str(text: &str) -> Result<Self, InvalidKey> {
-        let mut rest = text;
-        let mut modifiers = KeyModifiers::NONE;
-        while let Some((stripped, modifier)) = modifier_of(rest) {
-            modifiers |= modifier;
-            rest = stripped;
+        let invalid = || InvalidKey(text.to_owned());
+        if text.contains(char::is_control) {
+            return Err(invalid());
         }
-        let mut chars = rest.chars();
-        let code = match (chars.next(), chars.next()) {
-            (Some(letter), None) if !letter.is_control() => KeyCode::Char(letter),
-            _ => named(rest).ok_or_else(|| InvalidKey(text.to_owned()))?,
-        };
-        // Terminals report Shift plus a letter as the uppercase letter.
-        let code = match code {
-            KeyCode::Char(letter) if modifiers.contains(KeyModifiers::SHIFT) => {
-                KeyCode::Char(letter.to_ascii_uppercase())
+        // `crokey` would read `G` as `g`, and reject `ä`.
+        if let Ok(letter) = text.parse() {
+            return Ok(Self::letter(letter));
+        }
+        match crokey::parse(text) {
+            // Terminals report neither `a-b` nor the Command key.
+            Ok(key) if key.is_ansi_compatible() && !key.modifiers.contains(KeyModifiers::SUPER) => {
+                Ok(KeyEvent::new(*key.codes.first(), key.modifiers).into())
             }
-            code => code,
-        };
-        Ok(Self { code, modifiers }.normalized())
+            _ => Err(invalid()),
+        }
     }
-}
-
-fn modifier_of(text: &str) -> Option<(&str, KeyModifiers)> {
-    MODIFIERS.iter().find_map(|(prefix, modifier)| {
-        let begin = text.get(..prefix.len())?;
-        let rest = text.get(prefix.len()..).filter(|rest| !rest.is_empty())?;
-        begin.eq_ignore_ascii_case(prefix).then_some((rest, *modifier))
-    })
-}
-
-fn named(name: &str) -> Option<KeyCode> {
-    let name = name.to_ascii_lowercase();
-    let by_name = NAMED.iter().find(|(known, _)| *known == name).map(|(_, code)| *code);
-    by_name.or_else(|| {
-        let number: u8 = name.strip_prefix('f')?.parse().ok()?;
-        (1..=12).contains(&number).then_some(KeyCode::F(number))
-    })
 }
 
 impl fmt::Display for Chord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (prefix, modifier) in MODIFIERS {
-            if self.modifiers.contains(modifier) {
-                f.write_str(prefix)?;
-            }
-        }
-        match self.code {
-            KeyCode::Char(letter) if letter != ' ' => write!(f, "{letter}"),
-            KeyCode::F(number) => write!(f, "f{number}"),
-            code => {
-                let name = NAMED.iter().find(|(_, known)| *known == code).map(|(name, _)| *name);
-                f.write_str(name.unwrap_or("?"))
-            }
+        let key = KeyCombination::one_key(self.code, self.modifiers);
+        match key.as_letter() {
+            Some(letter) if letter != ' ' => write!(f, "{letter}"),
+            _ => f.write_str(&key.normalized().to_string().to_lowercase()),
         }
     }
 }
@@ -189,16 +132,24 @@ mod tests {
 
     #[test]
     fn rejects_invalid_keys() {
-        for invalid in ["", "f13", "ctrl-", "hyper-x", "escape!", "ab", "\n"] {
+        for invalid in ["", "f25", "ctrl-", "hyper-x", "cmd-x", "a-b", "escape!", "ab", "\n"] {
             assert!(invalid.parse::<Chord>().is_err(), "{invalid:?}");
         }
     }
 
     #[test]
     fn display_round_trips() {
-        for text in ["q", "ctrl-c", "shift-tab", "space", "pageup", "alt-x", "f5", "?", "-"] {
-            let chord: Chord = text.parse().unwrap();
-            assert_eq!(chord.to_string().parse::<Chord>().unwrap(), chord);
+        for text in
+            ["q", "G", "ctrl-c", "shift-tab", "shift-left", "space", "pageup", "alt-shift-x", "f5", "?", "-"]
+        {
+            assert_eq!(text.parse::<Chord>().unwrap().to_string(), text);
+        }
+    }
+
+    #[test]
+    fn names_in_the_manual_parse() {
+        for name in "Ctrl-C Tab Enter Esc Space Left Right Home End Up Down".split(' ') {
+            assert_eq!(name.parse::<Chord>().unwrap().to_string(), name.to_lowercase());
         }
     }
 }
