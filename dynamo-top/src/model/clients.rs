@@ -45,7 +45,7 @@ pub struct ClientRow {
     pub bucket: Option<String>,
     /// The errors of the last minute, most frequent first.
     pub errors: Vec<ErrorCount>,
-    /// Its share of all clients' estimated CPU time in the last minute. Nodes before release 0.5 report none.
+    /// Its share of all clients' estimated CPU time in the last minute. Recordings of releases before 0.5 have none.
     pub work_share: Option<f64>,
 }
 

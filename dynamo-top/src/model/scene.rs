@@ -231,7 +231,7 @@ impl<'a> Scene<'a> {
         self.app.state.latest.source(address).last_status()
     }
 
-    /// The last outcomes of a node's own requests. Releases before 0.7 report none.
+    /// The last outcomes of a node's own requests. Recordings of releases before 0.7 have none.
     pub fn service(&self, address: SocketAddr) -> Option<&ServiceReport> {
         self.rates.service.get(&address)
     }

@@ -27,7 +27,7 @@ pub fn of(scene: &Scene<'_>) -> Verdicts {
         }
     }
     if lacks_report {
-        // Older releases, and the time before dynamo-top started, have only the coordinators' telemetry.
+        // Old recordings, and the time before dynamo-top started, have only the coordinators' telemetry.
         let history = &scene.app.state.history;
         let from_ms = scene.at_ms.saturating_sub(u64::from(WINDOW_SECONDS) * 1_000);
         let [reads, writes] = history.latencies(from_ms, scene.at_ms);

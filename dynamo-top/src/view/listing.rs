@@ -71,7 +71,7 @@ impl Listing {
         } else if model.head.up == 0 {
             "no data: no node is reachable"
         } else {
-            "no data yet: this needs a responding node of release 0.3 or later"
+            "no data yet: waiting for a node to respond"
         };
         Self { title, columns, empty: empty.to_owned(), ..Self::default() }
     }

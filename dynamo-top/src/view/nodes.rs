@@ -204,7 +204,7 @@ fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 2
         [&mut *read, &mut *write, uptime].into_iter().for_each(|column| column.drop_order = 2);
     }
     if rows.iter().all(|row| row.cpu_share.is_none()) {
-        // Releases before 0.4 do not report these.
+        // Recordings of releases before 0.4 lack these.
         [cpu, read, write].into_iter().for_each(|column| column.drop_order = u8::MAX);
     }
     if canvas.model.topology.zones.len() > 1 {

@@ -58,7 +58,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "clients",
-                "Connections, requests, errors, bytes and latency by credential, address and protocol, and the recent errors of the selected client. WORK% is its share of the estimated CPU time of the last minute, including listings and scripts, as in dynamo-ctl client list. This pane and those below need nodes of release 0.3 or later.",
+                "Connections, requests, errors, bytes and latency by credential, address and protocol, and the recent errors of the selected client. WORK% is its share of the estimated CPU time of the last minute, including listings and scripts, as in dynamo-ctl client list.",
             ),
             (
                 "buckets",
@@ -87,7 +87,7 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "99.97% within 300 ms",
-                "The share of the last minute's reads or writes that succeeded in time, counted at the node that the client called. It is green from 99.9%, the Dynamo paper's target. Failures and refusals are misses, but answers such as \"not found\" or a false condition are not. Listings are not counted. For nodes before release 0.7, and for times before dynamo-top started, it comes from the coordinators and lacks refusals.",
+                "The share of the last minute's reads or writes that succeeded in time, counted at the node that the client called. It is green from 99.9%, the Dynamo paper's target. Failures and refusals are misses, but answers such as \"not found\" or a false condition are not. Listings are not counted. In recordings of releases before 0.7, and for times before dynamo-top started, it comes from the coordinators and lacks refusals.",
             ),
             (
                 "stalled, not reporting, refused connections",

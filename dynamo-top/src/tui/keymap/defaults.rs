@@ -28,18 +28,6 @@ pub(super) fn bindings() -> Vec<Binding> {
     all.map(|(context, chord, action)| Binding { context, chord, action }).collect()
 }
 
-/// Whether a default gives way to a binding of the user's. Those added after release 0.2 do, so that older
-/// files keep their meaning.
-pub(super) fn yields_to(default: &Binding, wanted: &Binding) -> bool {
-    matches!(
-        default.action,
-        Action::Open
-            | Action::NextHotRange
-            | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::Zones | Pane::Conflicts)
-    ) && default.chord == wanted.chord
-        && [default.context, Context::Global].contains(&wanted.context)
-}
-
 fn global() -> Vec<(Chord, Action)> {
     let key = Chord::key;
     let letter = Chord::letter;

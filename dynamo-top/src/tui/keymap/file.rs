@@ -166,8 +166,6 @@ impl Reader<'_> {
         let mut bindings = super::defaults::bindings();
         bindings.retain(|binding| !self.replaced.contains(&(binding.context, binding.action)));
         let mut ours = std::mem::take(&mut self.rebound);
-        bindings
-            .retain(|default| !ours.iter().any(|ours| super::defaults::yields_to(default, &ours.binding)));
         ours.sort_by_key(|rebound| rebound.line);
         for UserBinding { binding, line } in ours {
             let taken: Vec<&Binding> =

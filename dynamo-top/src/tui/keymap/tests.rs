@@ -64,21 +64,12 @@ fn file_replaces_default_keys() {
 }
 
 #[test]
-fn the_maintenance_pane_keeps_its_released_name() {
+fn the_maintenance_pane_is_also_known_by_its_id() {
     let text = "[everywhere]\nupkeep = 'u'\n[upkeep]\nsort = 'x'\n";
     let keymap = Keymap::parse(text).unwrap();
     assert_eq!(keymap.action(Context::Global, press("u")), Some(Action::Show(Pane::Maintenance)));
     assert_eq!(keymap.action(Context::Pane(Pane::Maintenance), press("x")), Some(Action::Sort));
     assert_eq!(Keymap::parse(&text.replace("upkeep", "maintenance")).unwrap(), keymap);
-}
-
-#[test]
-fn a_file_from_an_older_release_keeps_keys_that_now_have_a_default() {
-    let keymap = Keymap::parse("[everywhere]\nzoom = 'z'\nfreeze = 'enter'\ncopy = 'C'\n").unwrap();
-    let nodes = Context::Pane(Pane::Nodes);
-    assert_eq!(keymap.action(nodes, KeyCode::Enter.into()), Some(Action::Freeze));
-    assert_eq!(keymap.action(nodes, press("C")), Some(Action::Copy));
-    assert_eq!(keymap.action(nodes, press("B")), Some(Action::Show(Pane::Buckets)));
 }
 
 #[test]
