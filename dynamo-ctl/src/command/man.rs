@@ -66,9 +66,10 @@ impl Subcommand for ManPages {
 
 impl ManPages {
     fn print(&self, app: &mut App, pages: &[Page]) -> Result<Exit, Stop> {
-        let Some(page) =
-            pages.iter().find(|page| page.name == self.page || page.name == format!("{}.1", self.page))
-        else {
+        let find =
+            |name: &str| pages.iter().find(|page| page.name == name || page.name == format!("{name}.1"));
+        // `man -l` cannot follow a link.
+        let Some(page) = find(&self.page).and_then(|page| page.target().map_or(Some(page), find)) else {
             let none =
                 Problem::new(Exit::NotFound, "unknown-page", format!("unknown man page `{}`", self.page));
             return Err(none.with_hint("run `dynamo-ctl man DIR` to write all pages to a directory").into());

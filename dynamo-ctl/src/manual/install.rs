@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
-use dynamo_cli::page::MANUAL;
+use dynamo_cli::page::{LINK, MANUAL};
 use dynamo_cli::script;
 use dynamo_files::{Writers, replace};
 use etcetera::BaseStrategy;
@@ -16,6 +16,7 @@ use serde::Serialize;
 
 use crate::app::App;
 use crate::exit::Exit;
+use crate::manual::PROGRAM;
 use crate::problem::{Problem, Stop};
 use crate::units::count;
 
@@ -160,13 +161,14 @@ fn has_our_name(path: &Path) -> bool {
     name.starts_with("dynamo-") || name.starts_with("dynamo.")
 }
 
-/// Whether the file has our marker: the completion subcommand in a script, or the manual's title in a man
-/// page.
+/// Whether the file has our marker: the completion subcommand in a script, the manual's title in a man
+/// page, or our name in a link.
 fn is_ours(path: &Path) -> bool {
     let text = fs::read_to_string(path).unwrap_or_default();
     let title = text.lines().take(5).find(|line| line.starts_with(".TH "));
     match title {
         Some(title) => title.ends_with(&format!("\"{MANUAL}\"")),
+        None if text.starts_with(&format!("{LINK}{PROGRAM}-")) => true,
         None => text.contains("Completions of dynamo-") && text.contains(script::COMPLETE_SUBCOMMAND),
     }
 }

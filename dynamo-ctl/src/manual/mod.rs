@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn every_page_has_date_source_and_manual_and_all_its_sections() {
-        for page in whole_manual(cli::command(), TASKS) {
+        for page in whole_manual(cli::command(), TASKS).iter().filter(|page| page.target().is_none()) {
             let text = &page.contents;
             let title = text.lines().find(|line| line.starts_with(".TH")).unwrap();
             assert!(title.contains(DATE) && title.contains("dynamo 0.") && title.contains(MANUAL), "{title}");
@@ -252,7 +252,7 @@ mod tests {
     #[test]
     fn every_command_has_examples() {
         for page in manual(cli::command(), TASKS).iter().filter(|page| page.section() == Some("1")) {
-            assert!(page.contents.contains(".SH EXAMPLES"), "{}", page.name);
+            assert!(page.target().is_some() || page.contents.contains(".SH EXAMPLES"), "{}", page.name);
         }
     }
 

@@ -102,11 +102,14 @@ fn completions_and_man_pages_install_work_and_uninstall() {
     for (page, words) in [
         ("dynamo", "WHEN NOT TO USE DYNAMO"),
         ("dynamo-ctl-put", "SYNOPSIS"),
+        ("dynamo-ctl-node-add", "dynamo-ctl node join"),
         ("dynamo-node.toml", "ping_interval_ms"),
     ] {
         let shown = man(page).expect_code(0);
         assert!(shown.text().to_lowercase().contains(&words.to_lowercase()), "man {page}: {}", shown.text());
     }
+    let printed = lab.ctl(&["man", "--page", "dynamo-ctl-node-add.1"]).expect_code(0);
+    assert!(printed.text().contains(".TH DYNAMO-CTL-NODE-JOIN"), "{printed:?}");
     let found = lab.shell_in(lab.path(), "apropos rebalance", &[("MANPATH", &manual)]).expect_code(0);
     assert!(found.text().contains("dynamo-ctl-rebalance"), "{found:?}");
 

@@ -17,7 +17,6 @@
 
 pub mod complete;
 pub mod environment;
-mod inline;
 pub mod manual;
 pub mod order;
 pub mod page;

@@ -1,9 +1,11 @@
-//! Generates a man page for each command from its clap definition.
+//! Generates a man page for each command: `clap_mangen` renders its definition, and the caller adds sections.
+
+use std::io::{self, Write};
 
 use clap::{Arg, Command};
-use roff::{Inline, Roff, bold, italic, roman};
+use clap_mangen::Man;
+use roff::{Roff, bold, roman};
 
-use crate::inline;
 use crate::page::Page;
 
 /// The help heading of options that all subcommands accept.
@@ -32,7 +34,7 @@ pub enum Section {
 }
 
 impl Manual<'_> {
-    /// A page for the program, and for each of its commands and their aliases.
+    /// A page for the program and for each of its commands, and a link for each alias.
     pub fn pages(&self) -> Vec<Page> {
         let mut tree = self.command.clone().disable_help_subcommand(true);
         tree.build();
@@ -43,64 +45,87 @@ impl Manual<'_> {
 
     fn pages_of(&self, command: &Command, parent: Option<&str>, pages: &mut Vec<Page>) {
         let name = name_of(command);
-        pages.push(self.page(command, &name, parent));
+        pages.push(self.page(command, parent));
         for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
-            self.pages_of(child, Some(&name), pages);
-            // These are copies, because `man -l` cannot follow a `.so` link.
-            for alias in child.get_visible_aliases() {
-                pages.push(self.page(child, &format!("{name}-{alias}"), Some(&name)));
-            }
+            self.pages_of(child, Some(name), pages);
+            let link = |alias| Page::link(&format!("{name}-{alias}"), name_of(child));
+            pages.extend(child.get_visible_aliases().map(link));
         }
     }
 
-    fn page(&self, command: &Command, name: &str, parent: Option<&str>) -> Page {
-        let mut roff = Roff::new();
-        heading(&mut roff, "NAME");
-        let about = command.get_about().map_or_default(ToString::to_string);
-        roff.text([roman(format!("{name} - {}", about.trim_end_matches('.')))]);
-        heading(&mut roff, "SYNOPSIS");
-        roff.text(synopsis(command));
-        heading(&mut roff, "DESCRIPTION");
-        let description = command.get_long_about().or(command.get_about());
-        paragraphs(&mut roff, &description.map_or_default(ToString::to_string));
-        let aliases: Vec<&str> = command.get_visible_aliases().collect();
-        if !aliases.is_empty() {
-            roff.control("PP", []).text([roman("Aliases: "), bold(aliases.join(", "))]);
-        }
-        let (explained, sections): (Vec<_>, Vec<_>) = (self.sections)(&name_of(command))
+    fn page(&self, command: &Command, parent: Option<&str>) -> Page {
+        let man = Man::new(for_page(command.clone(), parent));
+        let (explained, sections): (Vec<_>, Vec<_>) = (self.sections)(name_of(command))
             .into_iter()
             .partition(|section| matches!(section, Section::Examples(_)));
+        let mut before = Roff::new();
         // Examples with descriptions replace those from the help.
         if explained.is_empty() {
-            examples(&mut roff, command);
+            examples(&mut before, command);
         }
-        explained.into_iter().for_each(|section| section.write(&mut roff, parent));
-        options(&mut roff, command, parent);
-        commands(&mut roff, command, &sections);
-        for section in sections {
-            section.write(&mut roff, parent);
+        explained.into_iter().for_each(|section| section.write(&mut before, parent));
+        let mut after = Roff::new();
+        if parent.is_some() {
+            global_options(&mut after, command);
         }
-        Page::of_manual(name, "1", roff)
+        commands(&mut after, command, &sections);
+        sections.into_iter().for_each(|section| section.write(&mut after, parent));
+
+        let body = [
+            rendered(|out| man.render_name_section(out)),
+            rendered(|out| man.render_synopsis_section(out)),
+            rendered(|out| man.render_description_section(out)),
+            rendered(|out| before.to_writer(out)),
+            rendered(|out| man.render_options_section(out)),
+            rendered(|out| after.to_writer(out)),
+        ];
+        let mut page = Page::of_manual(name_of(command), "1", Roff::new());
+        page.contents.extend(body);
+        page
     }
+}
+
+/// Adapts a command to `clap_mangen`, which omits aliases, and would list every option in the synopsis.
+fn for_page(mut command: Command, parent: Option<&str>) -> Command {
+    let usage = command.render_usage().to_string();
+    let aliases: Vec<&str> = command.get_visible_aliases().collect();
+    let mut description =
+        command.get_long_about().or(command.get_about()).map_or_default(ToString::to_string);
+    if !aliases.is_empty() {
+        description = format!("{description}\n\nAliases: `{}`", aliases.join(", "));
+    }
+    let adapted = |argument: Arg| {
+        let is_hidden = argument.is_hide_set() || parent.is_some() && is_global(&argument);
+        // `clap_mangen` omits a description that `-h` omits.
+        argument.hide(is_hidden).hide_short_help(false)
+    };
+    command
+        .override_usage(usage.trim_start_matches("Usage:").to_owned())
+        .long_about(description)
+        .mut_args(adapted)
+}
+
+/// Renders sections without the preamble that `roff` repeats for each, and sets `code` in bold.
+fn rendered(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> String {
+    let mut bytes = Vec::new();
+    write(&mut bytes).expect("writing to memory cannot fail");
+    let text = String::from_utf8_lossy(&bytes).replace(&Roff::new().render(), "");
+    // `mandoc` warns of the breaks before a list of possible values.
+    let text = text.replace(".br\n\n.br\n", "\n");
+    text.split_inclusive('\n').map(with_code_in_bold).collect()
+}
+
+fn with_code_in_bold(line: &str) -> String {
+    if !line.matches('`').count().is_multiple_of(2) {
+        return line.to_owned();
+    }
+    let fonts = [r"\fR", r"\fB"].into_iter().cycle();
+    fonts.zip(line.split('`')).flat_map(<[&str; 2]>::from).skip(1).collect()
 }
 
 /// The page name, such as `dynamo-ctl-plan-commit`.
-fn name_of(command: &Command) -> String {
-    command.get_display_name().unwrap_or_else(|| command.get_name()).to_owned()
-}
-
-fn heading(roff: &mut Roff, title: &str) {
-    // A title is a single argument even if it has several words.
-    roff.control("SH", [title]);
-}
-
-fn paragraphs(roff: &mut Roff, text: &str) {
-    for (at, paragraph) in text.split("\n\n").enumerate() {
-        if at > 0 {
-            roff.control("PP", []);
-        }
-        roff.text(inline::render_help(paragraph.trim()));
-    }
+fn name_of(command: &Command) -> &str {
+    command.get_display_name().unwrap_or_else(|| command.get_name())
 }
 
 /// Writes an indented, preformatted block.
@@ -116,136 +141,24 @@ fn is_global(argument: &Arg) -> bool {
     argument.get_help_heading() == Some(GLOBAL)
 }
 
-fn shown(command: &Command) -> impl Iterator<Item = &Arg> {
-    command.get_arguments().filter(|argument| !argument.is_hide_set())
-}
-
-/// For example `dynamo-ctl put [OPTION]... KEY VALUE`.
-fn synopsis(command: &Command) -> Vec<Inline> {
-    let name = command.get_bin_name().unwrap_or_else(|| command.get_name());
-    let mut line = vec![bold(name)];
-    for option in shown(command).filter(|argument| !argument.is_positional() && argument.is_required_set()) {
-        line.push(roman(" "));
-        line.extend(option_syntax(option, "|"));
-    }
-    line.extend([roman(" ["), italic("OPTION"), roman("]...")]);
-    for positional in command.get_positionals().filter(|argument| !argument.is_hide_set()) {
-        let many = if takes_many(positional) { "..." } else { "" };
-        line.push(roman(if positional.is_required_set() { " " } else { " [" }));
-        line.push(italic(value_of(positional)));
-        line.push(roman(format!("{many}{}", if positional.is_required_set() { "" } else { "]" })));
-    }
-    if command.has_subcommands() {
-        line.extend([roman(" "), italic("COMMAND")]);
-    }
-    line
-}
-
-fn takes_many(argument: &Arg) -> bool {
-    argument.get_num_args().is_some_and(|range| range.max_values() > 1)
-        || matches!(argument.get_action(), clap::ArgAction::Append)
-}
-
-fn value_of(argument: &Arg) -> String {
-    let names = argument.get_value_names().unwrap_or_default();
-    if names.is_empty() {
-        return argument.get_id().as_str().to_uppercase();
-    }
-    names.iter().map(clap::builder::Str::as_str).collect::<Vec<_>>().join(" ")
-}
-
-/// For example `-b, --bucket NAME`.
-fn option_syntax(option: &Arg, between: &str) -> Vec<Inline> {
-    let short = option.get_short().map(|short| format!("-{short}"));
-    let long = option.get_long_and_visible_aliases().into_iter().flatten().map(|long| format!("--{long}"));
-    let mut inlines: Vec<Inline> =
-        short.into_iter().chain(long).flat_map(|name| [roman(between), bold(name)]).skip(1).collect();
-    if option.get_action().takes_values() {
-        let is_optional = option.get_num_args().is_some_and(|range| range.min_values() == 0);
-        inlines.push(roman(if is_optional { "[=" } else { " " }));
-        inlines.push(italic(value_of(option)));
-        inlines.push(roman(if is_optional { "]" } else { "" }));
-    }
-    inlines
-}
-
-fn options(roff: &mut Roff, command: &Command, parent: Option<&str>) {
-    let own: Vec<&Arg> = shown(command).filter(|argument| !is_global(argument)).collect();
-    if !own.is_empty() {
-        heading(roff, "OPTIONS");
-        let (positionals, options): (Vec<&Arg>, Vec<&Arg>) =
-            own.iter().partition(|argument| argument.is_positional());
-        for argument in positionals.into_iter().chain(options) {
-            option(roff, argument);
-        }
-    }
-    let global: Vec<&Arg> = shown(command).filter(|argument| is_global(argument)).collect();
-    if !global.is_empty() {
-        heading(roff, "GLOBAL OPTIONS");
-        if parent.is_none() {
-            return global.into_iter().for_each(|argument| option(roff, argument));
-        }
+/// Refers to the program's page for the options that all commands accept.
+fn global_options(roff: &mut Roff, command: &Command) {
+    let global = command.get_arguments().filter(|argument| is_global(argument) && !argument.is_hide_set());
+    let names: Vec<String> =
+        global.filter_map(|argument| Some(format!("--{}", argument.get_long()?))).collect();
+    if !names.is_empty() {
         let program = command.get_bin_name().and_then(|name| name.split(' ').next()).unwrap_or_default();
-        let names: Vec<String> =
-            global.iter().filter_map(|argument| Some(format!("--{}", argument.get_long()?))).collect();
-        roff.text([roman(format!("{}: see ", names.join(", "))), bold(program), roman("(1).")]);
+        roff.control("SH", ["GLOBAL OPTIONS"]);
+        roff.text([roman(format!("{}: see `{program}`(1).", names.join(", ")))]);
     }
 }
 
-fn option(roff: &mut Roff, argument: &Arg) {
-    roff.control("TP", []);
-    if argument.is_positional() {
-        roff.text([italic(value_of(argument))]);
-    } else {
-        roff.text(option_syntax(argument, ", "));
-    }
-    let long = argument.get_long_help();
-    let help = long.or(argument.get_help()).map_or_default(ToString::to_string);
-    for (at, paragraph) in help.split("\n\n").enumerate() {
-        if at > 0 {
-            roff.control("IP", []);
-        }
-        let mut line = inline::render_help(paragraph.trim());
-        if at == 0 {
-            line.extend(default_and_variable(argument));
-        }
-        roff.text(line);
-    }
-    values(roff, argument);
-}
-
-fn default_and_variable(argument: &Arg) -> Vec<Inline> {
-    let mut inlines = Vec::new();
-    let defaults: Vec<String> =
-        argument.get_default_values().iter().map(|value| value.to_string_lossy().into_owned()).collect();
-    if !defaults.is_empty() && argument.get_action().takes_values() && !argument.is_hide_default_value_set() {
-        inlines.push(roman(format!(" [default: {}]", defaults.join(" "))));
-    }
-    if let Some(variable) = argument.get_env() {
-        inlines.extend([roman(" [environment: "), bold(variable.to_string_lossy()), roman("]")]);
-    }
-    inlines
-}
-
-fn values(roff: &mut Roff, argument: &Arg) {
-    let possible = argument.get_possible_values();
-    let shown: Vec<_> = possible.iter().filter(|value| !value.is_hide_set()).collect();
-    if shown.is_empty() || !argument.get_action().takes_values() || argument.is_hide_possible_values_set() {
-        return;
-    }
-    roff.control("RS", []);
-    for value in shown {
-        let help = value.get_help().map_or_default(ToString::to_string);
-        roff.control("TP", []).text([bold(value.get_name())]).text(inline::render_help(&help));
-    }
-    roff.control("RE", []);
-}
-
+/// Lists the subcommands, under the headings of their groups.
 fn commands(roff: &mut Roff, command: &Command, sections: &[Section]) {
     if !command.has_subcommands() {
         return;
     }
-    heading(roff, "COMMANDS");
+    roff.control("SH", ["COMMANDS"]);
     for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
         for section in sections {
             if let Section::CommandGroups(groups) = section
@@ -256,7 +169,7 @@ fn commands(roff: &mut Roff, command: &Command, sections: &[Section]) {
         }
         roff.control("TP", []);
         roff.text([bold(name_of(child)), roman("(1)")]);
-        roff.text(inline::render_help(&child.get_about().map_or_default(ToString::to_string)));
+        roff.text([roman(child.get_about().map_or_default(ToString::to_string))]);
     }
 }
 
@@ -292,7 +205,7 @@ fn examples(roff: &mut Roff, command: &Command) {
     if examples.is_empty() {
         return;
     }
-    heading(roff, "EXAMPLES");
+    roff.control("SH", ["EXAMPLES"]);
     verbatim(roff, &examples.iter().map(|line| continued(line)).collect::<Vec<_>>().join("\n"));
 }
 
@@ -300,12 +213,12 @@ impl Section {
     fn write(self, roff: &mut Roff, parent: Option<&str>) {
         match self {
             Self::Examples(examples) => {
-                heading(roff, "EXAMPLES");
+                roff.control("SH", ["EXAMPLES"]);
                 for (at, (purpose, lines)) in examples.iter().enumerate() {
                     if at > 0 {
                         roff.control("PP", []);
                     }
-                    roff.text(inline::render_help(purpose));
+                    roff.text([roman(*purpose)]);
                     roff.control("PP", []);
                     verbatim(roff, lines);
                 }
@@ -319,14 +232,14 @@ impl Section {
 }
 
 fn list<T: AsRef<str>>(roff: &mut Roff, title: &str, terms: &[(T, T)]) {
-    heading(roff, title);
+    roff.control("SH", [title]);
     for (term, meaning) in terms {
-        roff.control("TP", []).text([bold(term.as_ref())]).text(inline::render_help(meaning.as_ref()));
+        roff.control("TP", []).text([bold(term.as_ref())]).text([roman(meaning.as_ref())]);
     }
 }
 
 fn see_also(roff: &mut Roff, pages: &[&str], parent: Option<&str>) {
-    heading(roff, "SEE ALSO");
+    roff.control("SH", ["SEE ALSO"]);
     let others = pages.iter().copied().filter(|page| Some(*page) != parent);
     let references = parent.into_iter().chain(others).map(|page| {
         let (name, section) = page.trim_end_matches(')').split_once('(').unwrap_or((page, "1"));
@@ -349,19 +262,13 @@ mod tests {
             .before_help("Examples:\n  tool join anna\n  tool join anna --weight 2")
             .arg(Arg::new("who").value_name("WHO").required(true).action(ArgAction::Append).help("Who"))
             .arg(Arg::new("weight").long("weight").value_name("N").default_value("1").help("How much"))
-            .arg(
-                Arg::new("dry")
-                    .short('n')
-                    .long("dry-run")
-                    .visible_alias("check")
-                    .action(ArgAction::SetTrue)
-                    .help("Only look"),
-            )
+            .arg(Arg::new("dry").short('n').long("dry-run").action(ArgAction::SetTrue).help("Only look"))
             .arg(Arg::new("as").long("as").required(true).value_parser(["guest", "member"]).help("As what"));
         let output = Arg::new("output")
             .short('o')
             .long("output")
             .global(true)
+            .hide_short_help(true)
             .help_heading(GLOBAL)
             .env("TOOL_OUTPUT")
             .help("How");
@@ -377,14 +284,12 @@ mod tests {
         for wanted in [
             ".TH TOOL-JOIN 1 ",
             "tool\\-join \\- Let somebody in\n",
-            "\\fB\\-\\-weight\\fR \\fIN\\fR",
-            "\\fB\\-n\\fR, \\fB\\-\\-dry\\-run\\fR, \\fB\\-\\-check\\fR",
+            "\\fBtool join\\fR [OPTIONS] \\-\\-as <as> <WHO>...\n",
+            "\\fB\\-\\-weight\\fR \\fI<N>\\fR [default: 1]\nHow much",
+            "\\fB\\-n\\fR, \\fB\\-\\-dry\\-run\\fR",
             "Aliases: \\fBadd\\fR",
-            " \\fB\\-\\-as\\fR \\fIAS\\fR",
-            "\\fIWHO\\fR...",
             "Not before \\fBplan commit\\fR.",
-            "How much [default: 1]",
-            "\\fBguest\\fR",
+            "\nguest\n",
             "\\-\\-output: see \\fBtool\\fR(1).",
             "tool join anna \\-\\-weight 2\n",
             ".SH \"SEE ALSO\"\n\\fBtool\\fR(1), \\fBother\\fR(1), \\fBtool.toml\\fR(5)\n",
@@ -395,16 +300,21 @@ mod tests {
     }
 
     #[test]
-    fn an_alias_has_the_page_of_its_command() {
-        let [alias, command] = ["tool-add.1", "tool-join.1"].map(page);
-        assert!(alias.contains("tool\\-add \\- Let somebody in\n"), "{alias}");
-        assert_eq!(alias.split_once("SYNOPSIS").unwrap().1, command.split_once("SYNOPSIS").unwrap().1);
+    fn an_alias_links_to_the_page_of_its_command() {
+        assert_eq!(page("tool-add.1"), ".so man1/tool-join.1\n");
+    }
+
+    #[test]
+    fn only_a_pair_of_backticks_marks_code() {
+        assert_eq!(with_code_in_bold("see `plan show` now"), r"see \fBplan show\fR now");
+        assert_eq!(with_code_in_bold("a ` alone"), "a ` alone");
     }
 
     #[test]
     fn a_program_lists_its_commands() {
         let page = page("tool.1");
-        assert!(page.contains("[environment: \\fBTOOL_OUTPUT\\fR]"), "{page}");
+        assert!(page.contains("\nHow\n"), "{page}");
+        assert!(page.contains("\\fBTOOL_OUTPUT\\fR environment variable"), "{page}");
         assert!(page.contains(".SH COMMANDS\n.TP\n\\fBtool\\-join\\fR(1)\nLet somebody in\n"), "{page}");
     }
 }

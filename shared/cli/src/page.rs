@@ -8,6 +8,9 @@ pub const DATE: &str = "2026-12-29";
 /// The title in every man page, which also marks the page as ours.
 pub const MANUAL: &str = "Dynamo Manual";
 
+/// How a link starts. `man` resolves the path from the root of the installed manual.
+pub const LINK: &str = ".so man1/";
+
 /// A man page or completion script.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
@@ -25,6 +28,16 @@ impl Page {
         roff.control("TH", [name.to_uppercase().as_str(), section, DATE, &source, MANUAL]);
         roff.extend([std::mem::take(&mut body)]);
         Self { name: format!("{name}.{section}"), contents: roff.render() }
+    }
+
+    /// A page of section 1 that stands for another, given both names without their section.
+    pub(crate) fn link(name: &str, target: &str) -> Self {
+        Self { name: format!("{name}.1"), contents: format!("{LINK}{target}.1\n") }
+    }
+
+    /// The file name of the page that this one links to.
+    pub fn target(&self) -> Option<&str> {
+        self.contents.strip_prefix(LINK).map(str::trim_end)
     }
 
     /// The man section from the file name: `1`, `5` or `7`.

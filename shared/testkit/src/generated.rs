@@ -53,13 +53,16 @@ impl Generated {
 pub fn check(manual: &[Page], completions: &[Page]) {
     let lab = Lab::new();
     lab.require("type mandoc zsh fish");
+    // Links name their targets relative to the root of an installed manual.
+    std::os::unix::fs::symlink(".", lab.path().join("man1")).expect("the folder is ours");
     let check_syntax = |reader: &str, arguments: &[&str], pages: &[Page]| {
         let paths = pages.iter().map(|page| {
             let path = lab.path().join(&page.name);
             fs::write(&path, &page.contents).expect("the folder is ours");
             path
         });
-        let read = Process::new(reader).args(arguments).args(paths).output().expect("it is installed");
+        let read = Process::new(reader).current_dir(lab.path()).args(arguments).args(paths).output();
+        let read = read.expect("it is installed");
         let text = [read.stdout, read.stderr].concat();
         assert!(read.status.success(), "{reader}: {}", String::from_utf8_lossy(&text));
     };
