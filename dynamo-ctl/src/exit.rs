@@ -162,7 +162,7 @@ mod tests {
         assert_eq!(failed(Failure::Waiting { node: "n".into() }), 11);
         assert_eq!(failed(Failure::NotAuthorised { reason: String::new() }), 13);
         assert_eq!(failed(Failure::StoreFailed { node: "n".into(), reason: String::new() }), 1);
-        assert_eq!(failed(Failure::refusal(ErrorCode::OverQuota, "")), 9);
+        assert_eq!(failed(Failure::OverQuota { reason: String::new() }), 9);
         let attempts = Attempts::default;
         assert_eq!(Exit::of(&ClientError::NoNodeReachable { attempts: attempts() }).code(), 12);
         assert_eq!(Exit::of(&ClientError::NotAuthorised { attempts: attempts() }).code(), 13);

@@ -12,7 +12,6 @@
 //! | `settings`, `cluster_file` | changes the settings of buckets and the cluster; the file that declares them |
 //! | `authority`, `random` | the CA on disk; random bytes |
 //! | [`output`], [`schema`] | prints tables, JSON and CSV; output schemas that several commands share |
-//! | `compat` | reads the fields that released messages carry as text |
 //! | [`progress`], `poll` | shows the progress of long operations; waits for a condition |
 //! | [`problem`], [`exit`] | errors; exit statuses |
 //! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
@@ -31,7 +30,6 @@ pub mod cli;
 mod cluster;
 mod cluster_file;
 mod command;
-mod compat;
 pub mod completion;
 mod data;
 pub mod dump;

@@ -6,7 +6,7 @@ use std::{fmt, io};
 
 use dynamo_client::{ClientError, ProfileError};
 use dynamo_transport::AuthorityError;
-use dynamo_types::error::Outcome;
+use dynamo_types::error::{Failure, Outcome};
 use serde::Serialize;
 
 use crate::exit::Exit;
@@ -179,18 +179,19 @@ impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
         // If a single node responded, the cause would repeat the error, so only name the node.
         let reported_by = error.answered_by().map(ToString::to_string);
+        let (message, hint) = match error.failure() {
+            Some(Failure::NotStaged { reason, hint, .. }) => (format!("{reason}: nothing was staged"), Some(hint.clone())),
+            _ if error.is_their_certificate_out_of_date() => (NODE_CERTIFICATE_EXPIRED.to_owned(), error.hint()),
+            _ => (error.to_string(), error.hint()),
+        };
         Self {
             exit: Exit::of(&error),
             code: error.code(),
             cause: if reported_by.is_some() { None } else { error.cause() },
             reported_by,
-            hint: error.hint(),
+            hint,
             outcome: error.outcome().into(),
-            error: if error.is_their_certificate_out_of_date() {
-                NODE_CERTIFICATE_EXPIRED.to_owned()
-            } else {
-                error.to_string()
-            },
+            error: message,
         }
     }
 }
@@ -239,7 +240,6 @@ impl From<io::Error> for Stop {
 mod tests {
     use dynamo_client::Attempts;
     use dynamo_client::internal::{Attempt, AttemptError};
-    use dynamo_types::error::Failure;
 
     use super::*;
 

@@ -13,6 +13,7 @@
 //! | [`quantity`] | Parsers for durations and sizes |
 //! | [`shell`], [`suggest`] | Quoting and "did you mean", for messages |
 //! | [`map`] | The client's view of members, preference lists and buckets |
+//! | [`protocol`] | Versions of the encoding of messages and stored data |
 //! | [`wire`] | Framing and the client, admin and status protocols |
 //!
 //! This crate has no I/O, clocks, randomness or async code. The node-to-node protocol is in `dynamo-core`.
@@ -27,6 +28,7 @@ pub mod id;
 pub mod key;
 pub mod level;
 pub mod map;
+pub mod protocol;
 pub mod quantity;
 pub mod quorum;
 pub mod redis;

@@ -193,7 +193,6 @@ impl App {
         let mut peers = peer_cache(credentials.identity().cluster);
         let client =
             Client::connect_with(&peers.behind(&profile.addresses), &credentials, self.settings()).await?;
-        client.keep_overload_causes();
         peers.meet(client.map().members.values().map(|member| member.address));
         if let Some(zone) = profiles.preferred_zone(&name)
             && !client.prefer_zone(&zone)

@@ -11,7 +11,6 @@ use futures_util::future::join_all;
 use super::freshness::check_may_send;
 use super::{Members, node_error, unexpected_response};
 use crate::app::App;
-use crate::compat::split_hint;
 use crate::exit::Exit;
 use crate::poll::Poller;
 use crate::problem::{Problem, StateAfter, Stop};
@@ -35,7 +34,7 @@ impl Members {
         check_may_send(app, command)?;
         let addresses: Vec<String> = self.order.iter().map(ToString::to_string).collect();
         app.administrator_at(&addresses).await?.command(&self.order, command).await.map_err(|error| {
-            let mut problem = split_hint(error.into());
+            let mut problem = Problem::from(error);
             if problem.outcome == StateAfter::Unknown {
                 problem.cause = problem.cause_text().map(|who| format!("{}; {who}", problem.error));
                 problem.error = "outcome unknown: the change may or may not have been made".into();

@@ -100,6 +100,7 @@ pub(crate) fn view() -> ClusterView {
         limits: TransferLimits { bytes_per_second: 32 << 20, partitions_at_once: 4, is_paused: false },
         revoked: Vec::new(),
         protocol: Protocol::NEWEST,
+        stalled_on: Vec::new(),
         history: vec![
             change_of_ring(3, Some(OPERATION), 2),
             RingChange { before: Vec::new(), ..change_of_ring(1, None, 24) },

@@ -15,7 +15,6 @@ use dynamo_types::wire::replication::{PlanQuery, ReplicationReport};
 
 use self::report::print;
 use self::sites::affected_buckets;
-use crate::compat::split_hint;
 use crate::prelude::*;
 use crate::schema::change::{ChangeForm, StagedForm, describe};
 use crate::schema::plan::PlanFile;
@@ -58,7 +57,7 @@ async fn plan(
     all.replicas = changes.replicas.or(all.replicas);
     all.reassignments.extend_from_slice(&changes.reassignments);
     let local_quorums = report.local_quorums || changes.assumes_local_quorums;
-    let mut plan: Plan = members.fetch(&Query::Plan(changes)).await.map_err(split_hint)?;
+    let mut plan: Plan = members.fetch(&Query::Plan(changes)).await?;
     if local_quorums && let Some(buckets) = affected_buckets(members, &plan).await? {
         plan.warnings.push(buckets);
     }
@@ -68,7 +67,7 @@ async fn plan(
 /// The current lists, and those that a new reassignment would apply to, with the plan that leads there.
 pub(crate) async fn reassignment_base(members: &Members) -> Result<Base, Problem> {
     let nothing = PlanQuery::reassigning(Reassignment::default());
-    let plan: Plan = members.fetch(&Query::Plan(nothing)).await.map_err(split_hint)?;
+    let plan: Plan = members.fetch(&Query::Plan(nothing)).await?;
     let map = members.map().await?;
     let mut lists = map.replicas.clone();
     for moved in &plan.moves {

@@ -336,7 +336,7 @@ async fn a_bucket_becomes_linearizable_only_if_every_node_reports_no_siblings() 
                     Some(Ok(Report::Status(Box::new(report))))
                 }
                 Query::Conflicts(_) if failing == Some(number) => {
-                    Some(Err(Failure::Busy { node: "node-2".into() }))
+                    Some(Err(Failure::Busy { node: "node-2".into(), cause: None }))
                 }
                 Query::Conflicts(_) => {
                     let page = ConflictsPage { conflicts: Vec::new(), next: None, uncompared: 0 };

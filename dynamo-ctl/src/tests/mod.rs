@@ -117,8 +117,9 @@ async fn stale_plan_is_not_committed() {
     let reason = "another administrator was first".to_owned();
     fixture.with(|fake| fake.refusal = Some(Failure::Conflict { reason }));
     assert_eq!(fixture.run("plan commit --yes").await.code, 5);
-    let reason = "node-4 is a member already: nothing was staged; stage something else".to_owned();
-    fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
+    let reason = "node-4 is a member already".to_owned();
+    let hint = "stage something else".to_owned();
+    fixture.with(|fake| fake.refusal = Some(Failure::NotStaged { reason, hint, is_conflict: false }));
     let refused = fixture.run("node join node-4").await;
     let reported: Vec<&str> = refused.err.lines().collect();
     assert_eq!((refused.code, reported[0]), (9, "error: node-4 is a member already: nothing was staged"));

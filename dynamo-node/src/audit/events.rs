@@ -29,6 +29,7 @@ fn event(kind: AuditKind, what: String) -> Event {
         outcome: None,
         detail: None,
         times: None,
+        peer: None,
     }
 }
 
@@ -42,7 +43,6 @@ pub(super) fn note(message: String) -> Event {
     event(AuditKind::Note, message)
 }
 
-/// Release 0.3 of dynamo-top reads the boot number from the text.
 pub(super) fn started(boot: Boot) -> Event {
     let text = format!("node started (boot {boot}, version {})", env!("CARGO_PKG_VERSION"));
     Event { request: Some(serde_json::json!({ "boot": boot.0 })), ..note(text) }

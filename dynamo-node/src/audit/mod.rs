@@ -208,6 +208,12 @@ impl Auditor {
         self.write(events::note(message), drop);
     }
 
+    /// Like [`Self::note`], for news of another node. `news` follows its name.
+    pub(crate) fn note_of_peer(&self, peer: String, news: impl std::fmt::Display) {
+        let event = events::note(format!("{peer} {news}"));
+        self.write(Event { peer: Some(peer), ..event }, drop);
+    }
+
     /// Logs an event reported by a caller. `then` runs on the writer thread, and may block.
     pub(crate) fn note_by(&self, caller: &Caller, what: String, then: impl FnOnce() + Send + 'static) {
         self.write(events::of_caller(AuditKind::Note, what, caller), move |_| then());

@@ -170,7 +170,7 @@ impl Turn<'_> {
                 // A node responds once it has stored the change, so this one never would. `Busy` makes tools try
                 // the next node.
                 CommandHandler::Metadata if self.store.integrity().missing_path.is_some() => {
-                    PendingCommand(audited.entry, to).finish(self.server, &Err(Failure::Busy { node }));
+                    PendingCommand(audited.entry, to).finish(self.server, &Err(Failure::Busy { node, cause: None }));
                 }
                 CommandHandler::Metadata | CommandHandler::Local => {
                     return Some(NodeRequest::Command(audited, to));

@@ -306,7 +306,7 @@ impl Runtime {
             return self.node.handle(now, Input::Peer(envelope), &mut self.effects);
         };
         if let Some(news) = self.monitor.on_machine(envelope.from, *machine) {
-            self.server.auditor.note(format!("{} {news}", self.name_of(envelope.from)));
+            self.server.auditor.note_of_peer(self.name_of(envelope.from), news);
         }
     }
 

@@ -46,7 +46,7 @@ fn invalid_node_changes_are_rejected_and_not_staged() {
         reported(Change::Weight { node: name(), weight: 0 }),
         reported(Change::Zone { node: name(), zone: "nowhere".parse().unwrap(), is_new: false }),
     ] {
-        assert!(matches!(failure, Failure::Refused { .. }), "{failure:?}");
+        assert!(matches!(failure, Failure::NotStaged { is_conflict: false, .. }), "{failure:?}");
     }
 
     // The waiting node dies before it joins.

@@ -167,6 +167,7 @@ pub(crate) fn cluster() -> ClusterView {
         history: Vec::new(),
         revoked: Vec::new(),
         protocol: Protocol::NEWEST,
+        stalled_on: Vec::new(),
     }
 }
 

@@ -326,7 +326,7 @@ impl Client {
     /// Waits until the throttle admits another request.
     pub(crate) async fn slot(&self, deadline: Instant) -> Result<Slot<'_>, ClientError> {
         let slot = self.dispatcher().throttle.slot(self.queue_timeout(deadline)).await;
-        slot.map_err(|node| failed(Failure::Busy { node }))
+        slot.map_err(|node| failed(Failure::Busy { node, cause: None }))
     }
 
     /// Asks these nodes, each at most once, until one succeeds.

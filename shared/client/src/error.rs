@@ -61,7 +61,7 @@ pub enum ClientError {
         known: Vec<Name>,
     },
     /// A node returned an error.
-    #[error("{}", with_cause(.failure, .attempts))]
+    #[error("{failure}")]
     Failed {
         /// The node's error.
         failure: Failure,
@@ -134,7 +134,7 @@ impl ClientError {
     /// Whether a concurrent change got there first, as when a write in a linearizable bucket has a stale
     /// context. Nothing was written.
     pub fn is_conflict(&self) -> bool {
-        matches!(self.failure(), Some(Failure::Conflict { .. }))
+        self.failure().is_some_and(|failure| failure.kind() == ErrorCode::Conflict)
     }
 
     pub(crate) fn into_attempts(self) -> Attempts {
@@ -152,7 +152,7 @@ impl ClientError {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };
         let (first, others) = attempts.split_first()?;
         let is_same_failure =
-            matches!(&first.cause, AttemptError::Failure(returned) if without_cause(returned) == *failure);
+            matches!(&first.cause, AttemptError::Failure(returned) if returned == failure);
         (is_same_failure && others.iter().all(|other| other == first)).then_some(first.node.as_str())
     }
 
@@ -229,25 +229,9 @@ impl ClientError {
     }
 }
 
-/// Programs may compare the `node` of [`Failure::Busy`], in which nodes also send the cause.
-pub(crate) fn without_cause(failure: &Failure) -> Failure {
-    let mut failure = failure.clone();
-    failure.remove_cause();
-    failure
-}
-
-/// The failure as its node sent it.
-fn with_cause<'a>(failure: &'a Failure, attempts: &'a Attempts) -> &'a Failure {
-    let sent = attempts.0.iter().rev().find_map(|attempt| match &attempt.cause {
-        AttemptError::Failure(sent) if without_cause(sent) == *failure => Some(sent),
-        _ => None,
-    });
-    sent.unwrap_or(failure)
-}
-
 /// Whether a node refused because a whole site is unreachable or incomplete (rule P20).
 pub(crate) fn is_site_unavailable(failure: &Failure) -> bool {
-    matches!(failure, Failure::Refused { .. }) && failure.kind() == ErrorCode::QuorumNotMet
+    matches!(failure, Failure::SiteUnavailable { .. })
 }
 
 fn hint_for(failure: &Failure) -> Option<&'static str> {
@@ -279,7 +263,7 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
         Failure::Left { .. } => {
             "use a member's address; `dynamo-ctl export --from-node ADDRESS` reads what a removed node still stores"
         }
-        _ if is_site_unavailable(failure) => "run `dynamo-ctl status` to see the state of each zone",
+        Failure::SiteUnavailable { .. } => "run `dynamo-ctl status` to see the state of each zone",
         _ => return None,
     })
 }

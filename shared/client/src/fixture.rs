@@ -94,7 +94,7 @@ impl Fixture {
             .collect();
         let ports: Vec<u16> = endpoints.iter().map(|endpoint| endpoint.local_addr().port()).collect();
         let refuse = |number: usize| -> Script {
-            Box::new(move |_| Reply::Fail(Failure::Busy { node: format!("n{}", number + 1) }))
+            Box::new(move |_| Reply::Fail(Failure::Busy { node: format!("n{}", number + 1), cause: None }))
         };
         let shared = Arc::new(Shared {
             map: Mutex::new(sample::map(&ports)),
@@ -218,7 +218,7 @@ impl Shared {
                 send(&response, responder);
             }
             Reply::Overloaded(pause_ms) => {
-                let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
+                let result = Err(Failure::Busy { node: format!("n{}", number + 1), cause: None });
                 let mut response = Response::new(0, result);
                 response.retry_after_ms = Some(pause_ms);
                 send(&response, responder);

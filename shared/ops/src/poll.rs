@@ -204,6 +204,7 @@ mod tests {
             limits: TransferLimits { bytes_per_second: 0, partitions_at_once: 1, is_paused: false },
             revoked: Vec::new(),
             protocol: Protocol::NEWEST,
+            stalled_on: Vec::new(),
             history: Vec::new(),
         }
     }

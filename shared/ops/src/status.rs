@@ -310,6 +310,7 @@ mod tests {
             },
             revoked: Vec::new(),
             protocol: Protocol::NEWEST,
+            stalled_on: Vec::new(),
             history: Vec::new(),
         }
     }

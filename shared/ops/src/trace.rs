@@ -90,12 +90,7 @@ async fn send(
     deadline: Instant,
 ) -> Result<Trace, ClientError> {
     match client.send(token, Verb::Trace(traced), options, deadline).await? {
-        (Answer::Traced(mut trace), _) => {
-            if let Err(failure) = &mut trace.result {
-                failure.remove_cause();
-            }
-            Ok(*trace)
-        }
+        (Answer::Traced(trace), _) => Ok(*trace),
         (_, from) => Err(unexpected_response(from)),
     }
 }
@@ -103,12 +98,7 @@ async fn send(
 async fn send_update(client: &Client, update: Update, deadline: Instant) -> Result<UpdateTrace, ClientError> {
     let token = Token::of(update.bucket, &update.key);
     match client.send(token, Verb::TraceUpdate(update), Options::default(), deadline).await? {
-        (Answer::UpdateTraced(mut trace), _) => {
-            if let Err(failure) = &mut trace.result {
-                failure.remove_cause();
-            }
-            Ok(*trace)
-        }
+        (Answer::UpdateTraced(trace), _) => Ok(*trace),
         _ => Err(ClientError::OutcomeUnknown { attempts: Attempts::default() }),
     }
 }

@@ -1,16 +1,20 @@
 //! The errors that a node returns. Each has a stable code, and says whether a retry can help and whether
 //! anything may have changed.
 
+mod busy;
 mod code;
 
 use serde::{Deserialize, Serialize};
 
-use crate::compat;
 use crate::quorum::NotAQuorum;
+use crate::protocol::{InfoSince, MessageSince};
+pub use busy::BusyCause;
 pub use code::ErrorCode;
 
 /// An error returned by a node. Part of the wire format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+// `wire::protocol_7` wraps the derived encoding.
+#[serde(remote = "Self")]
 pub enum Failure {
     /// The request is invalid or cannot be decoded.
     #[error("malformed request: {reason}")]
@@ -103,11 +107,13 @@ pub enum Failure {
         reason: String,
     },
     /// The node is overloaded.
-    #[error("{}", compat::error::describe_busy(.node))]
+    #[error("{node} is overloaded{}", .cause.map_or_default(|cause| format!(": {cause}")))]
     Busy {
         /// The node's name.
-        #[serde(serialize_with = "compat::error::serialize_busy")]
         node: String,
+        /// The limit that was reached, if the node names one.
+        #[serde(with = "InfoSince::<8>")]
+        cause: Option<BusyCause>,
     },
     /// The node is draining or stopping.
     #[error("{node} is stopping")]
@@ -184,6 +190,38 @@ pub enum Failure {
         /// The requested name.
         name: String,
     },
+    /// The bucket is over its quota. Nothing was written.
+    #[error("quota exceeded: {reason}")]
+    OverQuota {
+        /// The bucket, its usage and the limit.
+        #[serde(with = "MessageSince::<8>")]
+        reason: String,
+    },
+    /// A site that the request needs is unreachable or incomplete (rule P20). Nothing was written.
+    #[error("site unavailable: {reason}")]
+    SiteUnavailable {
+        /// The site, and what is wrong with it.
+        #[serde(with = "MessageSince::<8>")]
+        reason: String,
+    },
+    /// A ring change was rejected.
+    #[error("{reason}: nothing was staged; {hint}")]
+    NotStaged {
+        /// What is wrong with the change.
+        #[serde(with = "MessageSince::<8>")]
+        reason: String,
+        /// What to try.
+        hint: String,
+        /// Whether it conflicts with the current state. Otherwise it is not allowed.
+        is_conflict: bool,
+    },
+    /// The node serves no requests until its cluster has finished an upgrade. Nothing was written.
+    #[error("{reason}")]
+    AwaitingUpgrade {
+        /// What it waits for, and what to do.
+        #[serde(with = "MessageSince::<8>")]
+        reason: String,
+    },
 }
 
 /// Zero responses usually means that the coordinator knew too few replicas were up, and sent no requests.
@@ -214,14 +252,9 @@ pub enum Outcome {
 }
 
 impl Failure {
-    /// A refusal that changed nothing, with a code that has no variant.
-    pub fn refusal(code: ErrorCode, message: &str) -> Self {
-        compat::error::refusal(code, message)
-    }
-
     /// An overload with its cause.
-    pub fn busy(node: &str, cause: impl std::fmt::Display) -> Self {
-        compat::error::busy(node, cause)
+    pub fn busy(node: &str, cause: BusyCause) -> Self {
+        Self::Busy { node: node.to_owned(), cause: Some(cause) }
     }
 
     /// A stable name for scripts and for `explain`.
@@ -229,7 +262,7 @@ impl Failure {
         self.kind().as_str()
     }
 
-    /// The cause. Match on this rather than on variants: newer causes have no variant of their own.
+    /// The cause. Several variants can have the same.
     pub fn kind(&self) -> ErrorCode {
         match self {
             Self::Malformed { .. } => ErrorCode::Malformed,
@@ -240,15 +273,16 @@ impl Failure {
             Self::BadQuorum { .. } => ErrorCode::BadQuorum,
             Self::ContextForged => ErrorCode::ContextForged,
             Self::ContextForeign => ErrorCode::ContextForeign,
-            Self::QuorumNotMet { .. } => ErrorCode::QuorumNotMet,
+            Self::QuorumNotMet { .. } | Self::SiteUnavailable { .. } | Self::AwaitingUpgrade { .. } => ErrorCode::QuorumNotMet,
             Self::OutcomeUnknown { .. } => ErrorCode::OutcomeUnknown,
             Self::DeadlinePassed { .. } => ErrorCode::DeadlinePassed,
             Self::StoreFailed { .. } => ErrorCode::StoreFailed,
             Self::Full { .. } => ErrorCode::Full,
             Self::Busy { .. } => ErrorCode::Busy,
             Self::Stopping { .. } => ErrorCode::Stopping,
-            Self::Conflict { .. } => ErrorCode::Conflict,
-            Self::Refused { reason } => compat::error::code_of_refusal(reason),
+            Self::Conflict { .. } | Self::NotStaged { is_conflict: true, .. } => ErrorCode::Conflict,
+            Self::Refused { .. } | Self::NotStaged { is_conflict: false, .. } => ErrorCode::Refused,
+            Self::OverQuota { .. } => ErrorCode::OverQuota,
             Self::PartitionUnreachable { .. } => ErrorCode::PartitionUnreachable,
             Self::NoMajority { .. } => ErrorCode::NoMajority,
             Self::Blocked { .. } => ErrorCode::Blocked,
@@ -278,7 +312,10 @@ impl Failure {
                 | Self::Stopping { .. }
                 | Self::PartitionUnreachable { .. }
                 | Self::Left { .. }
-        ) || self.kind() == ErrorCode::QuorumNotMet
+                | Self::QuorumNotMet { .. }
+                | Self::SiteUnavailable { .. }
+                | Self::AwaitingUpgrade { .. }
+        )
     }
 }
 
@@ -299,18 +336,10 @@ mod tests {
     }
 
     #[test]
-    fn only_current_readers_get_the_cause_of_an_overload() {
-        use crate::wire::protocol::{Protocol, decode_from, encode_for};
-        let mut busy = Failure::busy("n1", "a link is full");
-        let plain = Failure::Busy { node: "n1".into() };
-        let received = |number| -> Failure {
-            let protocol = Protocol::numbered(number);
-            decode_from(protocol, "an error", &encode_for(protocol, &busy).unwrap()).unwrap()
-        };
-        assert_eq!(received(5).to_string(), "n1 is overloaded: a link is full");
-        assert_eq!(received(4), plain);
-        busy.remove_cause();
-        assert_eq!(busy, plain);
+    fn an_overload_names_its_cause() {
+        let busy = Failure::busy("n1", BusyCause::Link);
+        assert_eq!(busy.to_string(), "n1 is overloaded: its link to a replica is full");
+        assert_eq!(Failure::Busy { node: "n1".into(), cause: None }.to_string(), "n1 is overloaded");
     }
 
     #[test]

@@ -107,6 +107,9 @@ pub struct AuditEvent<R> {
     /// The number of identical rejections that were coalesced into this entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub times: Option<u64>,
+    /// The name of the other node that a note is about.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub peer: Option<String>,
 }
 
 /// The kind of an audit log entry.

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::protocol::InfoSince;
 use super::telemetry::Histogram;
-pub use crate::compat::error::code;
 use crate::id::Name;
 
 /// The protocol that a client uses.

@@ -62,6 +62,9 @@ pub struct ClusterView {
     /// The protocol version that every member must support.
     #[serde(with = "InfoSince::<2>")]
     pub protocol: Protocol,
+    /// If the running operation is stalled, the nodes that it waits for.
+    #[serde(with = "InfoSince::<8>")]
+    pub stalled_on: Vec<NodeId>,
 }
 
 /// A revoked certificate.

@@ -220,7 +220,7 @@ pub enum Report {
     /// The response to [`Query::Status`].
     Status(#[serde(with = "MessageSince::<4>")] Box<NodeReport>),
     /// The response to [`Query::Cluster`].
-    Cluster(#[serde(with = "MessageSince::<4>")] Box<ClusterView>),
+    Cluster(#[serde(deserialize_with = "super::protocol_7::cluster_view")] Box<ClusterView>),
     /// The response to [`Query::Ring`].
     Ring(#[serde(with = "MessageSince::<4>")] Box<RingView>),
     /// The response to [`Query::Propose`], best first.

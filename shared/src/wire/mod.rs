@@ -23,7 +23,7 @@ pub mod node;
 pub mod operation;
 pub mod options;
 pub mod plan;
-pub mod protocol;
+pub mod protocol_7;
 pub mod repair;
 pub mod replication;
 pub mod rpc;
@@ -39,14 +39,12 @@ pub mod update;
 pub mod usage;
 pub mod vitals;
 
-use std::cell::Cell;
-
 use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub use feature::Feature;
-pub use protocol::{Never, Protocol};
+pub use crate::protocol::{self, Never, NotAMessage, Protocol};
 
 /// The released path of [`status`], and of the requests that [`control`] supersedes.
 pub mod look {
@@ -88,37 +86,6 @@ impl Plane {
         let of = |plane: Self| Protocol::all().map(move |protocol| (plane, protocol));
         Self::ALL.into_iter().flat_map(of).find(|(plane, protocol)| plane.alpn(*protocol) == alpn)
     }
-}
-
-/// A message cannot be decoded.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotAMessage {
-    /// The bytes do not match the expected type.
-    #[error("malformed {what}: {reason}")]
-    Malformed {
-        /// The expected kind of message.
-        what: &'static str,
-        /// The decoder's error message.
-        reason: String,
-    },
-    /// Extra bytes follow a complete message.
-    #[error("malformed {what}: {bytes} trailing bytes")]
-    Trailing {
-        /// The expected kind of message.
-        what: &'static str,
-        /// The number of trailing bytes.
-        bytes: usize,
-    },
-}
-
-/// The largest encoding buffer that a thread retains. Most messages fit, and a large one must not pin its
-/// memory.
-const SCRATCH_BYTES_MAX: usize = 64 * 1024;
-
-thread_local! {
-    /// A reusable encoding buffer. Fields are written a few bytes at a time, so a new vector would reallocate
-    /// about ten times per message.
-    static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
 /// Encodes a message in the newest protocol, for this program to read. For other readers, use

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::protocol::DemandSince;
 use super::usage::Usage;
 pub use crate::compat::settings::{BucketOptions, BucketOptionsPatch};
-use crate::error::{ErrorCode, Failure};
+use crate::error::Failure;
 use crate::id::Name;
 
 /// Soft limits on a bucket's cluster-wide [`Usage`]. `None` is unlimited.
@@ -34,7 +34,7 @@ impl Quota {
                     "bucket {bucket} holds {used} {unit} (quota {limit}); nothing was \
                      written: delete keys or raise the quota"
                 );
-                return Err(Failure::refusal(ErrorCode::OverQuota, &reason));
+                return Err(Failure::OverQuota { reason });
             }
         }
         Ok(())

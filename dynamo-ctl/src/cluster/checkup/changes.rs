@@ -1,8 +1,10 @@
 //! Reads the latest changes from the nodes' audit logs.
 
 use dynamo_ops::findings::Diagnosis;
+use dynamo_ops::findings::action::Action;
 use dynamo_ops::findings::checkup::{self, AuditedChange};
 use dynamo_types::wire::audit::{AuditEntry, AuditKind, AuditLine};
+use dynamo_types::wire::protocol_7::complete_audit_event;
 use futures_util::future::join_all;
 use serde_json::Value;
 
@@ -23,7 +25,9 @@ pub(crate) async fn add_changes(members: &Members, survey: &Survey, findings: &m
 }
 
 pub(super) fn change(node: NodeId, line: &AuditLine) -> Option<AuditedChange> {
-    let AuditEntry::<Value> { at_ms, event, .. } = serde_json::from_str(&line.text).ok()?;
+    let AuditEntry::<Value> { at_ms, mut event, .. } = serde_json::from_str(&line.text).ok()?;
+    complete_audit_event(&mut event);
+    let action = event.request.and_then(Action::of);
     let is_change = event.kind == AuditKind::Note || event.outcome.as_deref() == Some("done");
-    is_change.then_some(AuditedChange { node, at_ms, who: event.who, what: event.what })
+    is_change.then_some(AuditedChange { node, at_ms, who: event.who, what: event.what, action, peer: event.peer })
 }

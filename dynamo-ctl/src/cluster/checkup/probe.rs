@@ -2,7 +2,7 @@
 
 use std::io;
 
-use dynamo_ops::findings::checkup::ProbeStep;
+use dynamo_ops::findings::checkup::{CertificateFault, ProbeStep};
 use dynamo_types::wire::clients::Port;
 use futures_util::future::select_ok;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -82,25 +82,28 @@ pub(super) async fn probe(
     check_reply(target.port, &reply).map_err(|error| (ProbeStep::Reply, error))?;
     trust
         .verify(&target.expected, &target.host, &chain)
-        .map_err(|error| (ProbeStep::Certificate, describe(&error, &target.host, &chain)))
+        .map_err(|error| describe(&error, &target.host, &chain))
 }
 
 /// An unknown issuer may be a private CA. But a lone certificate that says where to download its issuer is from an intermediate.
-fn describe(error: &rustls::Error, host: &str, chain: &[rustls::pki_types::CertificateDer<'_>]) -> String {
+fn describe(error: &rustls::Error, host: &str, chain: &[rustls::pki_types::CertificateDer<'_>]) -> Failed {
     /// The object identifier `id-ad-caIssuers`, in DER.
     const CA_ISSUERS: [u8; 10] = [6, 8, 0x2b, 6, 1, 5, 5, 7, 0x30, 2];
     if let Some(hosts) = tls::listed_hosts(error) {
         let hosts = if hosts.is_empty() { "no host".to_owned() } else { hosts.join(", ") };
-        return format!("the certificate is not valid for name {host}: it lists {hosts}");
+        let text = format!("the certificate is not valid for name {host}: it lists {hosts}");
+        return (ProbeStep::Certificate(CertificateFault::Name), text);
     }
-    match (error, chain) {
-        (rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer), [leaf])
-            if leaf.windows(CA_ISSUERS.len()).any(|bytes| bytes == CA_ISSUERS) =>
-        {
-            "it sends no intermediate certificate, and this host does not know the issuer".to_owned()
+    let is_unknown_issuer = matches!(error, rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer));
+    let (fault, text) = match chain {
+        [leaf] if is_unknown_issuer && leaf.windows(CA_ISSUERS.len()).any(|bytes| bytes == CA_ISSUERS) => {
+            let text = "it sends no intermediate certificate, and this host does not know the issuer";
+            (CertificateFault::Other, text.to_owned())
         }
-        _ => error.to_string(),
-    }
+        _ if is_unknown_issuer => (CertificateFault::UnknownIssuer, error.to_string()),
+        _ => (CertificateFault::Other, error.to_string()),
+    };
+    (ProbeStep::Certificate(fault), text)
 }
 
 async fn step<T>(

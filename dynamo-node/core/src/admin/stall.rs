@@ -1,6 +1,6 @@
 //! Says for which nodes the running operation waits, why, and what ends the wait. Every tool shows this text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::cluster::Phase;
@@ -21,14 +21,23 @@ const REMEMBER_MS: u64 = 3 * ANNOUNCE_MS;
 /// The reasons that only a participant can know, such as a corrupt row.
 #[derive(Debug, Default)]
 pub(crate) struct Stalls {
-    reported: BTreeMap<NodeId, (Instant, String)>,
+    reported: BTreeMap<NodeId, Reported>,
     next_announcement: Instant,
+}
+
+#[derive(Debug)]
+struct Reported {
+    at: Instant,
+    reason: String,
+    stalled_on: Vec<NodeId>,
 }
 
 impl Stalls {
     pub(crate) fn on_report(&mut self, now: Instant, from: NodeId, progress: &Progress) {
-        self.reported.retain(|&node, (at, _)| node != from && now.since_ms(*at) < REMEMBER_MS);
-        self.reported.extend(progress.stalled.clone().map(|reason| (from, (now, reason))));
+        self.reported.retain(|&node, report| node != from && now.since_ms(report.at) < REMEMBER_MS);
+        if let Some(reason) = progress.stalled.clone() {
+            self.reported.insert(from, Reported { at: now, reason, stalled_on: progress.stalled_on.clone() });
+        }
     }
 
     /// Tells the members why this node is stalled, if it is. The rebalance coordinator polls for that.
@@ -60,10 +69,8 @@ impl Stalls {
         if state.limits.is_paused && has_majority(view) {
             return Some("transfers are paused; run `dynamo-ctl transfer resume` to continue".to_owned());
         }
-        let reported = self.reported.iter().find(|(_, (at, _))| now.monotonic.since_ms(*at) < REMEMBER_MS);
-        let reported = reported.map(|(&node, (_, reason))| format!("{}: {reason}", state.name_of(node)));
-        let is_down = |node: &NodeId| !view.members.is_not_down(*node) && !state.is_expelled(*node);
-        let down: Vec<NodeId> = state.members.keys().copied().filter(is_down).collect();
+        let reported = self.current(now).map(|(&node, report)| format!("{}: {}", state.name_of(node), report.reason));
+        let down = down_members(view);
         let why = match (need_for(view, transition, &down), reported) {
             (Some(need), Some(reported)) => format!("{need} ({reported})"),
             (Some(need), None) => need.to_owned(),
@@ -85,6 +92,28 @@ impl Stalls {
         };
         Some(format!("{} {are} down, and {why}; start {them}, or {way_out}", names.join(", ")))
     }
+
+    /// The nodes that [`Self::describe`] blames, if it gives a reason.
+    pub(crate) fn stalled_on(&self, view: View<'_>, now: Now) -> Vec<NodeId> {
+        let mut nodes = BTreeSet::from_iter(down_members(view));
+        if let Some((&node, report)) = self.current(now) {
+            nodes.insert(node);
+            nodes.extend(&report.stalled_on);
+        }
+        let outdated = view.members.programs.iter().filter(|(_, program)| program.speaks < view.state().protocol);
+        nodes.extend(outdated.map(|(&node, _)| node));
+        nodes.into_iter().collect()
+    }
+
+    fn current(&self, now: Now) -> Option<(&NodeId, &Reported)> {
+        self.reported.iter().find(|(_, report)| now.monotonic.since_ms(report.at) < REMEMBER_MS)
+    }
+}
+
+fn down_members(view: View<'_>) -> Vec<NodeId> {
+    let state = view.state();
+    let is_down = |node: &NodeId| !view.members.is_not_down(*node) && !state.is_expelled(*node);
+    state.members.keys().copied().filter(is_down).collect()
 }
 
 /// Why the operation cannot end without these members.

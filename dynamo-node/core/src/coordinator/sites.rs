@@ -1,6 +1,6 @@
 //! The requests that a cluster with local quorums refuses before it starts them (rule P20).
 
-use dynamo_types::error::{ErrorCode, Failure};
+use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::Verb;
 
@@ -14,12 +14,12 @@ pub(super) fn incomplete_site(view: View<'_>, verb: &Verb) -> Option<Failure> {
     if !view.members.is_site_incomplete || matches!(verb, Verb::Map { .. } | Verb::Inspect(_)) {
         return None;
     }
-    let message = format!(
+    let reason = format!(
         "zone {} is being added or removed, and lacks some partitions; nothing was written: use a node of another \
          zone, and see `dynamo-ctl op list`",
         view.state().site_of(view.members.me)?
     );
-    Some(Failure::refusal(ErrorCode::QuorumNotMet, &message))
+    Some(Failure::SiteUnavailable { reason })
 }
 
 /// The failure of a consensus round while another site does not respond. Waiting would hold the key's turn against
@@ -49,9 +49,9 @@ fn site_without(
         voters.count() < majority_of(owners.len())
     };
     let owners = view.placed(row).lists().flat_map(|list| view.state().by_site(list)).find(lacks_majority)?;
-    let message = format!(
+    let reason = format!(
         "too few replicas respond in zone {}, and conditional operations need every zone; nothing was written",
         view.state().site_of(*owners.first()?)?
     );
-    Some(Failure::refusal(ErrorCode::QuorumNotMet, &message))
+    Some(Failure::SiteUnavailable { reason })
 }

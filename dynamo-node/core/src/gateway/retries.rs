@@ -1,6 +1,6 @@
 //! Decides whether to retry a request, and which result its client gets.
 
-use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::error::{BusyCause, Failure, Outcome};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 
 use crate::interface::input::Intake;
@@ -95,10 +95,10 @@ impl Retries {
             }
             Failure::Busy { .. } if left_ms < FINISH_MS => false,
             // A write that may have begun should finish.
-            Failure::Busy { .. }
+            Failure::Busy { cause, .. }
                 if !self.is_pipelined
                     && self.unknown.is_none()
-                    && !crate::context::busy::lacks_memory(&failure) =>
+                    && cause != Some(BusyCause::Memory) =>
             {
                 self.pauses < 3 && left_ms + BUSY_RETRY_MS > self.request.timeout_ms.into()
             }

@@ -185,17 +185,17 @@ impl Hints {
 
     /// Explains why this node cannot finish leaving: too few nodes can take its hints. `None` while any of
     /// them may still be handed off.
-    pub(crate) fn held_up(&self, view: View<'_>, generation: HintGeneration) -> Option<String> {
+    pub(crate) fn held_up(&self, view: View<'_>, generation: HintGeneration) -> Option<(String, Vec<NodeId>)> {
         let count = self.count(generation)?;
         if count == 0 || count != self.owners.values().map(|hints| hints.undeliverable).sum() {
             return None;
         }
         let owners = self.owners.iter().filter(|(_, hints)| hints.undeliverable > 0);
-        let names: Vec<String> = owners.map(|(&owner, _)| view.state().name_of(owner)).collect();
+        let owners: Vec<NodeId> = owners.map(|(&owner, _)| owner).collect();
+        let names: Vec<String> = owners.iter().map(|&owner| view.state().name_of(owner)).collect();
         let names = names.join(", ");
-        Some(format!(
-            "it holds {count} hints for {names}, and too few other nodes are reachable to take them"
-        ))
+        let reason = format!("it holds {count} hints for {names}, and too few other nodes are reachable to take them");
+        Some((reason, owners))
     }
 
     /// Invalidates the count, because hints may have been added.

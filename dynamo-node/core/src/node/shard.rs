@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use dynamo_types::error::ErrorCode;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::rpc::Request;
@@ -194,8 +193,7 @@ impl ShardScope<'_> {
         self.run(|coordinator, cx, view| {
             let Some(view) = view else {
                 let failure = match node.upgrade_refusal() {
-                    // Clients try another node after this code.
-                    Some(reason) => Failure::refusal(ErrorCode::QuorumNotMet, &reason),
+                    Some(reason) => Failure::AwaitingUpgrade { reason },
                     None if node.has_left => Failure::Left { node: cx.name() },
                     None => Failure::Waiting { node: cx.name() },
                 };

@@ -18,6 +18,8 @@ use crate::view::View;
 /// Everything except the replica lists.
 pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) -> ClusterView {
     let state = view.state();
+    let stalled = rebalance.stalls.describe(view, cx.now);
+    let stalled_on = if stalled.is_some() { rebalance.stalls.stalled_on(view, cx.now) } else { Vec::new() };
     ClusterView {
         cluster: state.cluster,
         name: state.name.clone(),
@@ -28,11 +30,12 @@ pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) 
         partitions: state.partitions.count(),
         nodes: nodes(cx, view),
         staged: state.staged.clone(),
-        operations: operations(cx, view, rebalance),
+        operations: operations(state, stalled),
         limits: state.limits,
         history: state.history.clone(),
         revoked: state.revoked.values().cloned().collect(),
         protocol: state.protocol,
+        stalled_on,
     }
 }
 
@@ -69,10 +72,9 @@ pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
     bytes.checked_div(held).unwrap_or(0)
 }
 
-fn operations(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) -> Vec<Operation> {
-    let state = view.state();
+fn operations(state: &ClusterState, stalled: Option<String>) -> Vec<Operation> {
     let running = state.transition.as_ref().map(|transition| Operation {
-        stalled: rebalance.stalls.describe(view, cx.now),
+        stalled,
         ..transition.describe()
     });
     // Nobody waits for the dismissed joiners that an ended one remembers.

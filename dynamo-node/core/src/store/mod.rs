@@ -42,7 +42,6 @@ pub use scan::{IndexedKeys, ScanChunk, ScanEntry, ScanFilter, WithRecords};
 pub use space::needs_free_space;
 pub use span::Span;
 pub use sweep::{Sweep, Swept, sweep};
-pub(crate) use types::NO_MEMORY;
 pub use types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
 pub use view::{Corrupt, HintBody, Hinted, StoreView, Stored};
 

@@ -8,8 +8,6 @@ use serde::{Deserialize, Serialize};
 use crate::record::Record;
 use crate::time::Timestamp;
 
-pub(crate) const NO_MEMORY: &str = "too many large records are in memory";
-
 /// An inclusive range of tokens, such as a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TokenRange {
@@ -62,7 +60,7 @@ pub enum StoreFailure {
     #[error("{0}")]
     Full(String),
     /// Other requests hold too many large records. Nothing was changed.
-    #[error("{}", NO_MEMORY)]
+    #[error("{}", dynamo_types::error::BusyCause::Memory)]
     NoMemory,
     /// The store failed as a whole.
     #[error("{0}")]

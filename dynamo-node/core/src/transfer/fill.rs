@@ -35,6 +35,8 @@ pub(super) struct Fill {
     pub(super) source: Option<NodeId>,
     pub(super) received: ExchangeProgress,
     pub(super) stage: TransferStage,
+    /// The old owners that a stalled stage waits for.
+    pub(super) stalled_on: Vec<NodeId>,
     pub(super) since: Instant,
 }
 
@@ -60,6 +62,7 @@ impl Fill {
             source: None,
             received: ExchangeProgress::default(),
             stage: TransferStage::Queued,
+            stalled_on: Vec::new(),
             since: now,
         }
     }
@@ -145,7 +148,8 @@ impl Fill {
         }
         if lacking.is_empty() {
             let missing = placed.current.iter().filter(|&&node| !counts(node) && !state.is_lost(node));
-            let names: Vec<String> = missing.map(|&node| state.name_of(node)).collect();
+            self.stalled_on = missing.copied().collect();
+            let names: Vec<String> = self.stalled_on.iter().map(|&node| state.name_of(node)).collect();
             let reason = format!(
                 "too few source replicas are reachable, intact and have stored the new ring; it waits for {}",
                 names.join(", ")
@@ -154,6 +158,7 @@ impl Fill {
             return None;
         }
         let stage = self.filling_from(view, &lacking);
+        self.stalled_on = lacking.iter().copied().filter(|source| self.unreadable.contains_key(source)).collect();
         let request = |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch: placed.epoch };
         if let Some(source) = lacking.iter().copied().find(|&source| is_running(request(source))) {
             self.source = Some(source);

@@ -275,9 +275,10 @@ impl Transfers {
         };
         let whole = self.fills.iter().filter(|(_, fill)| fill.is_whole);
         let stalled = self.fills.iter().find_map(|(partition, fill)| match &fill.stage {
-            TransferStage::Stalled { reason } => Some(format!("partition {partition}: {reason}")),
+            TransferStage::Stalled { reason } => Some((format!("partition {partition}: {reason}"), fill.stalled_on.clone())),
             _ => None,
         });
+        let (stalled, stalled_on) = stalled.unzip();
         Progress {
             filled: whole.map(|(&partition, fill)| (partition, fill.epoch)).collect(),
             copies: u32::try_from(self.copies.len()).unwrap_or(u32::MAX) + u32::from(self.is_searching),
@@ -285,6 +286,7 @@ impl Transfers {
             hints,
             stalled,
             storage_id: None,
+            stalled_on: stalled_on.unwrap_or_default(),
         }
     }
 

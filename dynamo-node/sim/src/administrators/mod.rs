@@ -247,7 +247,7 @@ impl Administrators {
                         world.upgrade_next();
                     }
                     world.coverage.count(match failure {
-                        Failure::Conflict { .. } => "change lost to another",
+                        Failure::Conflict { .. } | Failure::NotStaged { is_conflict: true, .. } => "change lost to another",
                         Failure::Blocked { .. } => "plan blocked",
                         _ => "change refused",
                     });

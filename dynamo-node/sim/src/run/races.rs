@@ -163,7 +163,7 @@ impl Run {
             let stage = Command::Stage(change.clone());
             match run.call(member, TIMEOUT_US, |call| Input::Command(call, author(), stage))? {
                 Some(Reply::Command(Ok(_))) => Ok(true),
-                Some(Reply::Command(Err(Failure::Conflict { .. })))
+                Some(Reply::Command(Err(Failure::NotStaged { is_conflict: true, .. })))
                     if matches!(change.changes.as_slice(), [Change::Join { .. }, ..]) =>
                 {
                     Ok(false)

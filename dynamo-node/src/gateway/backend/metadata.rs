@@ -9,7 +9,7 @@ use std::time::Duration;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Intake;
 use dynamo_core::metadata::ClusterMetadata;
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::Name;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::admin::BucketExpects;
@@ -156,6 +156,6 @@ impl Backend {
         timeout(TIMEOUT, current)
             .await
             .map(drop)
-            .map_err(|_| self.busy("it has not received the latest cluster metadata"))
+            .map_err(|_| self.busy(BusyCause::Metadata))
     }
 }

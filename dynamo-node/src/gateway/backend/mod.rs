@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Intake;
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{BucketId, RequestId};
 use dynamo_types::key::Key;
 use dynamo_types::map::ConflictPolicy;
@@ -213,7 +213,7 @@ impl Backend {
         self.memory
             .read(attempt)
             .await
-            .ok_or_else(|| self.busy("the gateway has reached its memory limit"))?
+            .ok_or_else(|| self.busy(BusyCause::GatewayMemory))?
     }
 
     pub(super) async fn put(&self, put: Put) -> Result<Written, Failure> {
@@ -306,7 +306,7 @@ impl Backend {
         }
     }
 
-    pub(super) fn busy(&self, cause: &str) -> Failure {
+    pub(super) fn busy(&self, cause: BusyCause) -> Failure {
         Failure::busy(self.server.name.as_str(), cause)
     }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use dynamo_core::gateway::{Command, Conflict, Entry, Expiry};
 use dynamo_core::version::context::{open, seal};
 use dynamo_types::context::Context;
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{Name, RequestId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ConflictPolicy;
@@ -173,7 +173,7 @@ impl Database {
         let began = Instant::now();
         let got = self.fetch(key).await?;
         if began.elapsed() > 4 * TIMEOUT {
-            Err(self.backend.busy("the command took too long"))
+            Err(self.backend.busy(BusyCause::Command))
         } else {
             Ok(got)
         }

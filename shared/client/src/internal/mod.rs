@@ -8,7 +8,6 @@ mod records;
 mod requests;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use dynamo_transport::Credentials;
@@ -60,12 +59,6 @@ impl Client {
     /// The local time in Unix milliseconds, corrected if it is far from the cluster's.
     pub fn cluster_time_ms(&self) -> u64 {
         self.dispatcher().clock.correct(now_us()) / 1_000
-    }
-
-    /// Makes the text of a `busy` error name its cause. The error types cannot gain a field, so the cause then follows
-    /// the node's name in the error's attempts. This is only for programs that do not compare that name.
-    pub fn keep_overload_causes(&self) {
-        self.dispatcher().keeps_overload_causes.store(true, Relaxed);
     }
 
     /// When a request with this timeout, or else the default one, ends.

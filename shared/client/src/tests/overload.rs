@@ -1,5 +1,7 @@
 //! Overload handling.
 
+use dynamo_types::error::BusyCause;
+
 use super::*;
 
 #[tokio::test]
@@ -43,19 +45,12 @@ async fn overload_does_not_fail_over_to_suspected_owner() {
 }
 
 #[tokio::test]
-async fn people_see_the_cause_and_programs_the_name() {
+async fn an_overload_has_its_cause() {
     let fixture = Fixture::of(3);
-    fixture.script_all(|_| Reply::Fail(Failure::busy("n1", "a link is full")));
+    fixture.script_all(|_| Reply::Fail(Failure::busy("n1", BusyCause::Link)));
     let client = fixture.client().await;
     let error = put(&client, "cart").await.unwrap_err();
-    assert_eq!(error.to_string(), "n1 is overloaded");
-    let attempts = error.into_attempts().0;
-    let plain = crate::error::AttemptError::Failure(Failure::Busy { node: "n1".into() });
-    assert!(!attempts.is_empty() && attempts.iter().all(|attempt| attempt.cause == plain), "{attempts:?}");
-
-    client.keep_overload_causes();
-    let error = put(&client, "cart").await.unwrap_err();
-    assert_eq!(error.to_string(), "n1 is overloaded: a link is full");
-    assert_eq!(error.failure(), Some(&Failure::Busy { node: "n1".into() }));
+    assert_eq!(error.to_string(), "n1 is overloaded: its link to a replica is full");
+    assert_eq!(error.failure(), Some(&Failure::busy("n1", BusyCause::Link)));
     assert!(fixture.received().iter().all(|(_, put)| !put.options.has_failed_over), "no node was silent");
 }

@@ -108,6 +108,7 @@ mod tests {
         let mut snapshot = healthy();
         snapshot.operation =
             Some(Operation { stalled: Some("node-3 is down; start it".into()), ..operation() });
+        snapshot.stalled_on = vec![dynamo_types::id::NodeId(3)];
         kill_node(&mut snapshot, 3);
         assert_eq!(outline(&snapshot), ["down", "  short-quorum", "  stalled"]);
     }

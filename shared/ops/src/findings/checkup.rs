@@ -6,6 +6,7 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::checkup::{RepeatedWarning, StartCheck};
 use dynamo_types::wire::clients::Port;
 
+use super::action::Action;
 use super::background::Activity;
 pub use super::rules::changes::{add_changes, wants_changes};
 pub use super::rules::restart::excuse_restart;
@@ -54,8 +55,18 @@ pub enum ProbeStep {
     Connection,
     Tls,
     /// The issuer and names of the certificate. Applications may have other CAs and names than this host.
-    Certificate,
+    Certificate(CertificateFault),
     Reply,
+}
+
+/// Why a gateway's certificate was rejected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CertificateFault {
+    /// This host does not know its issuer, which may be a private CA.
+    UnknownIssuer,
+    /// It does not list the host.
+    Name,
+    Other,
 }
 
 /// An entry in a node's audit log.
@@ -66,20 +77,9 @@ pub struct AuditedChange {
     pub at_ms: u64,
     /// `None` for the node's own notes.
     pub who: Option<String>,
+    /// For display only.
     pub what: String,
+    pub action: Option<Action>,
+    /// The other node that a note is about.
+    pub peer: Option<String>,
 }
-
-/// How the entries of harmful commands begin.
-/// A setting is changed to the same value again only if something keeps changing it back.
-pub(super) const HARMFUL: [&str; 10] = [
-    "delete all keys",
-    "delete bucket",
-    "drop hints",
-    "drop quarantined",
-    "acknowledge data loss",
-    "cancel operation",
-    "pause transfers",
-    "revoke access token",
-    "change cluster settings",
-    "change bucket",
-];

@@ -18,6 +18,7 @@
 //! | `causes` | Grouping by root cause |
 //! | [`background`] | The progress of background work |
 
+pub mod action;
 pub mod background;
 pub(crate) mod causes;
 pub mod checkup;

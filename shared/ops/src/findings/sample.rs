@@ -75,6 +75,7 @@ pub(crate) fn healthy() -> ClusterSnapshot {
         former: Vec::new(),
         operation: None,
         operation_ended_ms: None,
+        stalled_on: Vec::new(),
         is_paused: false,
         certificates: Vec::new(),
         authorities: Vec::new(),

@@ -60,6 +60,8 @@ pub struct ClusterSnapshot {
     pub operation: Option<Operation>,
     /// When the last known ring change ended, in Unix milliseconds.
     pub operation_ended_ms: Option<u64>,
+    /// The nodes that a stalled operation waits for.
+    pub stalled_on: Vec<NodeId>,
     /// Whether transfers are paused.
     pub is_paused: bool,
     /// The certificates whose expiry is known.

@@ -95,6 +95,7 @@ impl Collector {
             staged: view.staged.iter().map(|staged| staged.change.clone()).collect(),
             operation: operation.cloned(),
             operation_ended_ms: view.operations.iter().filter_map(|operation| operation.ended_ms).max(),
+            stalled_on: view.stalled_on.clone(),
             is_paused: view.limits.is_paused,
             certificates,
             authorities: viewpoint.authorities.clone(),

@@ -12,8 +12,6 @@ use super::draft::Draft;
 use super::input::PlannerInput;
 use super::rejection::{REMOVAL_HELP, Rejection};
 
-const NOTHING_STAGED: &str = "nothing was staged";
-
 /// [`check`] for all kinds of changes. Adds those that are not changes of members to `input`.
 pub(crate) fn check_with<'a>(
     input: &mut PlannerInput<'a>,
@@ -21,7 +19,7 @@ pub(crate) fn check_with<'a>(
     new: &'a PlanQuery,
 ) -> Result<(), Failure> {
     if let Some(n) = new.replicas {
-        check_replicas(input, n).map_err(|rejection| rejection.into_failure(NOTHING_STAGED))?;
+        check_replicas(input, n).map_err(Rejection::not_staged)?;
         input.replicas = new.replicas;
     }
     // The lists would undo whatever the operation does to the same partitions.
@@ -29,7 +27,7 @@ pub(crate) fn check_with<'a>(
         && !new.reassignments.is_empty()
     {
         let what = format!("operation {operation} is still moving partitions");
-        return Err(Rejection::conflict(what, "wait for it with `op wait`").into_failure(NOTHING_STAGED));
+        return Err(Rejection::conflict(what, "wait for it with `op wait`").not_staged());
     }
     input.reassignments.extend(&new.reassignments);
     check(input, staged, &new.changes)
@@ -57,8 +55,7 @@ fn check_replicas(input: &PlannerInput<'_>, n: u8) -> Result<(), Rejection> {
 ///
 /// # Errors
 ///
-/// [`Failure::Conflict`] if a change conflicts with the current state, [`Failure::Refused`] if it is not
-/// allowed.
+/// [`Failure::NotStaged`] if one of `new` conflicts with the current state, or is not allowed.
 pub(super) fn check(input: &PlannerInput<'_>, staged: &[Change], new: &[Change]) -> Result<(), Failure> {
     Draft::of(input, staged.iter()).map_err(|rejection| {
         rejection
@@ -67,10 +64,10 @@ pub(super) fn check(input: &PlannerInput<'_>, staged: &[Change], new: &[Change])
     Draft::of(input, staged.iter().chain(new))
         .and_then(Draft::validated)
         .and_then(|draft| assigned_lists(input, &draft))
-        .map_err(|rejection| rejection.into_failure(NOTHING_STAGED))?;
+        .map_err(Rejection::not_staged)?;
     new.iter()
         .try_for_each(|change| check_liveness(input, change))
-        .map_err(|rejection| rejection.into_failure(NOTHING_STAGED))
+        .map_err(Rejection::not_staged)
 }
 
 /// Joining and leaving nodes must not be down. Replaced and removed nodes must be.

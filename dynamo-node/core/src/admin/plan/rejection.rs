@@ -1,6 +1,4 @@
 //! The error for a rejected change: what is wrong, that nothing was done, and what to try.
-//!
-//! Releases of `dynamo-ctl` before 0.4 split off the hint at `: nothing was staged; `, so that text must not change.
 
 use dynamo_types::error::Failure;
 
@@ -30,6 +28,11 @@ impl Rejection {
     /// The changes are not allowed.
     pub(super) fn refused(what: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { kind: Kind::Refused, what: what.into(), hint: hint.into() }
+    }
+
+    /// The error for changes that were to be staged.
+    pub(super) fn not_staged(self) -> Failure {
+        Failure::NotStaged { reason: self.what, hint: self.hint, is_conflict: self.kind == Kind::Conflict }
     }
 
     /// Formats the error for the administrator. `consequence` states what was not done.

@@ -99,7 +99,7 @@ impl Proposals {
         }
         if self.queue.len() >= QUEUED_MAX + 2 * usize::from(request.is_override()) {
             let node = cx.name();
-            return cx.reply(call, Reply::Command(Err(Failure::Busy { node })));
+            return cx.reply(call, Reply::Command(Err(Failure::Busy { node, cause: None })));
         }
         let place = if request.is_override() { 0 } else { self.queue.len() };
         self.queue.insert(place, request);

@@ -17,7 +17,7 @@ use dynamo_types::id::{Boot, Name, NodeId};
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
-use dynamo_types::wire::protocol::Protocol;
+use dynamo_types::wire::protocol::{InfoSince, Protocol};
 use dynamo_types::wire::rpc::{Request, Response};
 use dynamo_types::wire::vitals::Machine;
 use serde::{Deserialize, Serialize};
@@ -383,6 +383,9 @@ pub struct Progress {
     pub stalled: Option<String>,
     /// The node's storage id, if it has drawn one (rule P12).
     pub storage_id: Option<u64>,
+    /// The nodes that `stalled` names.
+    #[serde(with = "InfoSince::<8>")]
+    pub stalled_on: Vec<NodeId>,
 }
 
 /// The messages of tombstone collection (rule P9). The leader resends unanswered requests.

@@ -155,7 +155,7 @@ fn a_restarted_node_can_leave_once_the_asked_member_has_heard_from_it() {
     t.node(3).start();
     let refused = t.change(4, leave());
     assert!(
-        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("n3 is down")),
+        matches!(&refused, Err(Failure::NotStaged { reason, is_conflict: false, .. }) if reason.contains("n3 is down")),
         "{refused:?}"
     );
 

@@ -11,7 +11,6 @@ use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -27,7 +26,7 @@ use foldhash::HashMap;
 use tokio::time::{Instant, sleep_until};
 
 use crate::clock::{StampClock, now_ms};
-use crate::error::{Attempt, AttemptError, Attempts, ClientError, is_site_unavailable, without_cause};
+use crate::error::{Attempt, AttemptError, Attempts, ClientError, is_site_unavailable};
 use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
@@ -51,8 +50,6 @@ pub(crate) struct Dispatcher {
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
     pub(crate) clock: StampClock,
-    /// Whether attempts keep the cause that follows the name in [`Failure::Busy`].
-    pub(crate) keeps_overload_causes: AtomicBool,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     last_updates: Mutex<HashMap<SocketAddr, Instant>>,
     gets: Latencies,
@@ -107,7 +104,6 @@ impl Dispatcher {
         let (gets, puts, updates, probes) = Default::default();
         let (detector, distances, throttle, clock, sent_once, last_updates) = Default::default();
         Self {
-            keeps_overload_causes: AtomicBool::new(false),
             pool,
             detector,
             distances,
@@ -481,9 +477,6 @@ impl<'a> CallState<'a> {
                 } else if is_final && is_site_unavailable(&failure) {
                     self.candidates.retain(|next| next.address != candidate.address);
                 }
-                if !self.dispatcher.keeps_overload_causes.load(Relaxed) {
-                    failure.remove_cause();
-                }
                 let is_permanent = !failure.is_worth_retrying();
                 self.failed_attempts
                     .push(Attempt { node: candidate.name, cause: AttemptError::Failure(failure) });
@@ -539,7 +532,7 @@ impl<'a> CallState<'a> {
 /// The most informative error of a call that changed nothing.
 pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
     let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.cause {
-        AttemptError::Failure(failure) => Some(without_cause(failure)),
+        AttemptError::Failure(failure) => Some(failure.clone()),
         _ => None,
     });
     let distrusted = attempts.0.iter().any(|attempt| {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::changes::timeline;
 use super::outages::Series;
-use crate::findings::checkup::{Checkup, HARMFUL};
+use crate::findings::action::Action;
+use crate::findings::checkup::Checkup;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis};
 
 /// Fewer are common while someone tries a command by hand.
@@ -16,12 +17,11 @@ const BURST_MS: u64 = 1_000;
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings: &mut Vec<Diagnosis>) {
     let mut times = BTreeMap::<_, Vec<u64>>::new();
     for change in timeline(snapshot, &checkup.audited).into_iter().rev() {
-        let what = change.what.trim_start_matches("create or ");
         if let Some(who) = change.who
-            && HARMFUL.iter().any(|start| what.starts_with(start))
+            && let Some(what) = change.action.as_ref().and_then(Action::harm)
             && snapshot.now_ms.saturating_sub(change.at_ms) < snapshot.criteria.outages_within_ms
         {
-            times.entry((who, without_ids(what))).or_default().push(change.at_ms);
+            times.entry((who, what)).or_default().push(change.at_ms);
         }
     }
     for ((who, what), mut times) in times {
@@ -43,11 +43,3 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings
     }
 }
 
-/// Ids and metadata versions differ between repeats.
-fn without_ids(what: &str) -> String {
-    match what.split_once(" (").and_then(|(before, rest)| Some((before, rest.split_once(')')?.1))) {
-        Some((before, after)) => format!("{before}{after}"),
-        None if what.starts_with("cancel") => "cancel operation".to_owned(),
-        None => what.to_owned(),
-    }
-}

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use dynamo_types::shell::printable;
 
+use crate::findings::action::Action;
 use crate::findings::checkup::AuditedChange;
 use crate::findings::format::abbreviate;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
@@ -65,33 +66,44 @@ pub fn add_changes(snapshot: &ClusterSnapshot, audited: &[AuditedChange], findin
 
 /// Whether a change, logged by `node`, is about the finding's node, its bucket or token, or its topic.
 fn concerns(finding: &Diagnosis, change: &AuditedChange, node: &str) -> bool {
-    let words = |text: &'_ str| text.split([' ', ',', ':', ';', '`']).map(str::to_owned).collect::<Vec<_>>();
-    let said = words(&change.what);
-    let mut subjects = words(&finding.what);
+    if finding.code == Check::RepeatedAction {
+        return false;
+    }
+    let action = change.action.as_ref();
+    let mut subjects: Vec<String> = finding.what.split([' ', ',', ':', ';', '`']).map(str::to_owned).collect();
     subjects.extend(finding.relations.bucket.iter().map(ToString::to_string));
-    let is_local = change.who.is_none()
-        || ["this node", "reload", "install"].iter().any(|text| change.what.contains(text));
-    let is_about = |name: &String| said.contains(name) || (is_local && name == node);
-    let names_subject = |pair: &[String]| matches!(pair, [kind, name] if (kind == "bucket" || kind == "token") && subjects.contains(name));
-    let topics: &[&str] = match finding.code {
-        Check::RepeatedAction => return false,
+    let is_subject = |name: &str| subjects.iter().any(|subject| subject == name);
+    let is_local = change.who.is_none() || action.is_some_and(Action::is_local);
+    let is_about = |name: &String| {
+        change.peer.as_ref() == Some(name)
+            || action.is_some_and(|action| action.names_node(name))
+            || (is_local && name == node)
+    };
+    finding.with_parts().flat_map(|part| part.node.iter().chain(&part.relations.nodes)).any(is_about)
+        || (is_local && is_subject(node))
+        || action.and_then(Action::subject).is_some_and(is_subject)
+        || action.is_some_and(|action| may_cause(action, finding.code))
+}
+
+/// Whether an action can cause this kind of finding on any node.
+fn may_cause(action: &Action, check: Check) -> bool {
+    let sets_transfers = matches!(action, Action::Limit {} | Action::Pause { .. });
+    match check {
         Check::Paused
         | Check::Stalled
         | Check::StalledTransfer
         | Check::StalledRepair
         | Check::Skew
-        | Check::HotRange => &["transfers", "plan", "operation"],
-        Check::Hints | Check::SiteLag | Check::Refill | Check::Uncompared => &["transfers", "hints"],
-        Check::NoQuorum | Check::ShortQuorum | Check::NoOverlap | Check::Objective | Check::Failures => {
-            &["settings"]
+        | Check::HotRange => sets_transfers || matches!(action, Action::Commit { .. } | Action::Cancel {}),
+        Check::Hints | Check::SiteLag | Check::Refill | Check::Uncompared => {
+            sets_transfers || matches!(action, Action::SendHints {} | Action::DropHints { .. })
         }
-        Check::RejectedTokens | Check::CutOff => &["revoke"],
-        _ => &[],
-    };
-    finding.with_parts().flat_map(|part| part.node.iter().chain(&part.relations.nodes)).any(is_about)
-        || (is_local && subjects.iter().any(|subject| subject == node))
-        || said.windows(2).any(names_subject)
-        || said.iter().any(|word| topics.contains(&word.as_str()))
+        Check::NoQuorum | Check::ShortQuorum | Check::NoOverlap | Check::Objective | Check::Failures => {
+            matches!(action, Action::SetCluster { .. })
+        }
+        Check::RejectedTokens | Check::CutOff => matches!(action, Action::Revoke { .. } | Action::RevokeToken { .. }),
+        _ => false,
+    }
 }
 
 /// The changes by the observer's clock, newest first.
@@ -106,7 +118,8 @@ pub(super) fn timeline(snapshot: &ClusterSnapshot, audited: &[AuditedChange]) ->
         // Without its audit log, the uptime still tells of the last start.
         if changes.len() == known {
             let at_ms = snapshot.now_ms.saturating_sub(report.uptime_ms);
-            changes.push(AuditedChange { node, at_ms, who: None, what: "node started".to_owned() });
+            let what = "node started".to_owned();
+            changes.push(AuditedChange { node, at_ms, who: None, what, action: None, peer: None });
         }
     }
     changes.sort_by_key(|change| Reverse(change.at_ms));
@@ -125,17 +138,19 @@ mod tests {
         let mut snapshot = healthy();
         report_mut(&mut snapshot, 4).uptime_ms = 11 * 60_000;
         let audited = [
-            (1, 60, "hints"),
-            (2, 12, "hints \n"),
-            (3, 12, "hints \n"),
-            (1, 11, "issue token"),
-            (1, 5, "hints"),
+            (1, 60, "send", Action::SendHints {}),
+            (2, 12, "send \n", Action::SendHints {}),
+            (3, 12, "send \n", Action::SendHints {}),
+            (1, 11, "issue token hints", Action::IssueToken { name: "hints".into() }),
+            (1, 5, "send", Action::SendHints {}),
         ]
-        .map(|(n, minutes, what)| AuditedChange {
+        .map(|(n, minutes, what, action)| AuditedChange {
             node: NodeId(n),
             at_ms: NOON_MS - minutes * 60_000,
             who: Some("ada".into()),
             what: what.into(),
+            action: Some(action),
+            peer: None,
         });
         let mut findings = [Diagnosis::new(Severity::Warning, Check::Hints, "", "")
             .of(&"node-4")
@@ -144,7 +159,7 @@ mod tests {
         assert_eq!(
             findings[0].evidence,
             [
-                r"before it began, 11:48:00 on node-2, node-3 by ada: hints \n",
+                r"before it began, 11:48:00 on node-2, node-3 by ada: send \n",
                 "before it began, 11:49:00 on node-4: node started"
             ]
         );

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_types::id::Name;
 use dynamo_types::wire::clients::Port;
 
-use crate::findings::checkup::{Checkup, GatewayProbe, ProbeStep};
+use crate::findings::checkup::{CertificateFault, Checkup, GatewayProbe, ProbeStep};
 use crate::findings::format::{SHOWN_MAX, abbreviate};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
 
@@ -31,11 +31,12 @@ fn check_port(
         failed.iter().all(|(_, (step, _))| matches!(step, ProbeStep::Name | ProbeStep::Connection));
     // What no node passes says more about this host than about the cluster. The name is checked last, so a node
     // that fails only there shows that this host trusts the CA.
-    let is_name = |error: &str| error.contains("not valid for name");
-    let trusts_ca = failed.iter().any(|(_, (_, error))| is_name(error));
-    let (common, faults): (Vec<_>, Vec<_>) = failed.iter().copied().partition(|(_, (step, error))| {
-        let may_be_own = is_name(error) || (!trusts_ca && error.contains("UnknownIssuer"));
-        failed.len() == probes.len() && (is_closed || (*step == ProbeStep::Certificate && may_be_own))
+    let fails_at = |step: ProbeStep, fault| step == ProbeStep::Certificate(fault);
+    let trusts_ca = failed.iter().any(|(_, (step, _))| fails_at(*step, CertificateFault::Name));
+    let (common, faults): (Vec<_>, Vec<_>) = failed.iter().copied().partition(|(_, (step, _))| {
+        let may_be_own = fails_at(*step, CertificateFault::Name)
+            || (!trusts_ca && fails_at(*step, CertificateFault::UnknownIssuer));
+        failed.len() == probes.len() && (is_closed || may_be_own)
     });
     if !common.is_empty() {
         let (what, advice) = if is_closed {
@@ -86,7 +87,7 @@ fn describe(step: ProbeStep) -> (&'static str, &'static str) {
             "fails the TLS handshake",
             "check that no DNS record, proxy or NAT rule leads to another server, and that the path carries large packets",
         ),
-        ProbeStep::Certificate => (
+        ProbeStep::Certificate(_) => (
             "has a TLS certificate that clients reject",
             "install a valid certificate for this host name, followed by its intermediates; the node reloads it automatically",
         ),
@@ -126,22 +127,23 @@ mod tests {
 
     #[test]
     fn a_port_is_at_fault_unless_this_host_can_use_none() {
-        use ProbeStep::{Certificate, Connection, Name, Reply, Tls};
+        use ProbeStep::{Connection, Name, Reply, Tls};
         use Severity::{Note, Warning};
+        let untrusted = ProbeStep::Certificate(CertificateFault::UnknownIssuer);
         for (steps, expected) in [
             ([None, None], &[][..]),
             ([None, Some(Connection)], &[Warning]),
-            ([None, Some(Certificate)], &[Warning]),
+            ([None, Some(untrusted)], &[Warning]),
             ([Some(Name), Some(Connection)], &[Note]),
-            ([Some(Certificate), Some(Certificate)], &[Note]),
-            ([Some(Certificate), Some(Connection)], &[Warning, Note]),
+            ([Some(untrusted), Some(untrusted)], &[Note]),
+            ([Some(untrusted), Some(Connection)], &[Warning, Note]),
             ([Some(Tls), Some(Reply)], &[Warning, Warning]),
         ] {
             let probes = (1..).zip(steps).map(|(n, step)| GatewayProbe {
                 node: NodeId(n),
                 port: Port::Redis,
                 address: String::new(),
-                failure: step.map(|step| (step, "UnknownIssuer".to_owned())),
+                failure: step.map(|step| (step, String::new())),
             });
             let found =
                 healthy().diagnose_with(&Checkup { gateways: probes.collect(), ..Checkup::default() });
@@ -156,11 +158,11 @@ mod tests {
     #[test]
     fn a_broken_chain_is_found_among_certificates_that_name_a_load_balancer() {
         let probes =
-            (1..).zip(["certificate not valid for name", "UnknownIssuer"]).map(|(n, error)| GatewayProbe {
+            (1..).zip([CertificateFault::Name, CertificateFault::UnknownIssuer]).map(|(n, fault)| GatewayProbe {
                 node: NodeId(n),
                 port: Port::Http,
                 address: String::new(),
-                failure: Some((ProbeStep::Certificate, error.to_owned())),
+                failure: Some((ProbeStep::Certificate(fault), String::new())),
             });
         let found = healthy().diagnose_with(&Checkup { gateways: probes.collect(), ..Checkup::default() });
         assert_eq!((found[0].severity, found[0].node.as_deref()), (Severity::Warning, Some("node-2")));

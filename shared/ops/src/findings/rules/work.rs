@@ -1,6 +1,5 @@
 //! Findings about ring changes, transfers and repairs.
 
-use dynamo_types::id::Name;
 use dynamo_types::wire::operation::{Operation, OperationState, TransferStage};
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::repair::TaskKind;
@@ -55,7 +54,7 @@ fn operation(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             Diagnosis::new(Severity::Warning, Check::Stalled, what, format!("op show {}", operation.id))
                 .with_evidence(why)
                 .involving(
-                    snapshot.nodes.iter().map(|node| &node.name).filter(|name| is_stalled_on(why, name)),
+                    snapshot.nodes.iter().filter(|node| snapshot.stalled_on.contains(&node.node)).map(|node| &node.name),
                 )
                 .since(stepped_ms(snapshot))
                 .with_evidence(done(operation)),
@@ -134,11 +133,6 @@ fn repairs(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             );
         }
     }
-}
-
-/// Whether a ring change is stalled on this node, which a 0.7 node names only in the reason.
-fn is_stalled_on(reason: &str, node: &Name) -> bool {
-    reason.split([' ', ',', ';', ':']).any(|word| word == node.as_str())
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Tests that invalid changes are rejected as a whole, with a reason and a hint.
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::ErrorCode;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::status::Liveness;
@@ -17,7 +17,7 @@ fn fixture() -> Fixture {
 #[track_caller]
 fn conflicts(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str]) {
     match check(&fixture.input(), staged, new) {
-        Err(Failure::Conflict { reason }) => assert_mentions(&reason, words),
+        Err(failure) if failure.kind() == ErrorCode::Conflict => assert_mentions(&failure.to_string(), words),
         other => panic!("{new:?} on {staged:?}: {other:?}"),
     }
 }
@@ -26,7 +26,7 @@ fn conflicts(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str
 #[track_caller]
 fn refused(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str]) {
     match check(&fixture.input(), staged, new) {
-        Err(Failure::Refused { reason }) => assert_mentions(&reason, words),
+        Err(failure) if failure.kind() == ErrorCode::Refused => assert_mentions(&failure.to_string(), words),
         other => panic!("{new:?} on {staged:?}: {other:?}"),
     }
 }

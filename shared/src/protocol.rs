@@ -25,7 +25,7 @@
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
-//! use dynamo_types::wire::protocol::{DemandSince, InfoSince, MessageSince, Protocol, decode_from, encode_for};
+//! use dynamo_types::protocol::{DemandSince, InfoSince, MessageSince, Protocol, decode_from, encode_for};
 //!
 //! #[derive(Debug, PartialEq, Serialize, Deserialize)]
 //! struct Put {
@@ -68,8 +68,6 @@ use bytes::Bytes;
 use postcard::{DecodeError, DeserializerError};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use super::{NotAMessage, SCRATCH, SCRATCH_BYTES_MAX};
 
 /// A version of the wire and storage formats. Each version can represent everything that older ones can.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -148,6 +146,37 @@ pub struct TooOld {
     pub needs: Protocol,
     /// The protocol in use.
     pub spoken: Protocol,
+}
+
+/// A message cannot be decoded.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum NotAMessage {
+    /// The bytes do not match the expected type.
+    #[error("malformed {what}: {reason}")]
+    Malformed {
+        /// The expected kind of message.
+        what: &'static str,
+        /// The decoder's error message.
+        reason: String,
+    },
+    /// Extra bytes follow a complete message.
+    #[error("malformed {what}: {bytes} trailing bytes")]
+    Trailing {
+        /// The expected kind of message.
+        what: &'static str,
+        /// The number of trailing bytes.
+        bytes: usize,
+    },
+}
+
+/// The largest encoding buffer that a thread retains. Most messages fit, and a large one must not pin its
+/// memory.
+const SCRATCH_BYTES_MAX: usize = 64 * 1024;
+
+thread_local! {
+    /// A reusable encoding buffer. Fields are written a few bytes at a time, so a new vector would reallocate
+    /// about ten times per message.
+    static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
 thread_local! {
@@ -422,7 +451,7 @@ mod tests {
     fn info_fields_are_omitted_for_older_readers() {
         let message = Message::Notes(vec![note(Some("till"), false), note(None, false)]);
         let encoded = encode_for(Protocol::FIRST, &message).unwrap();
-        assert_eq!(encoded, super::super::encode(&(0_u8, vec!["buy milk"; 2])));
+        assert_eq!(encoded, crate::wire::encode(&(0_u8, vec!["buy milk"; 2])));
         let read = decode_from(Protocol::FIRST, "notes", &encoded);
         assert_eq!(read, Ok(Message::Notes(vec![note(None, false); 2])));
         let encoded = encode_for(Protocol::NEWEST, &message).unwrap();
@@ -459,12 +488,12 @@ mod tests {
             let own = encode_for(protocol, &State(protocol)).unwrap();
             assert_eq!(decode_from(protocol, "state", &own), Ok(State(protocol)));
         }
-        assert!(decode_from::<State>(Protocol::NEWEST, "state", &super::super::encode(&next.0)).is_err());
+        assert!(decode_from::<State>(Protocol::NEWEST, "state", &crate::wire::encode(&next.0)).is_err());
     }
 
     #[test]
     fn default_encoding_includes_every_field() {
         // Serializers that are unaware of protocols get the newest format.
-        assert_eq!(super::super::encode(&note(Some("till"), true)).len(), 9 + 6 + 1);
+        assert_eq!(crate::wire::encode(&note(Some("till"), true)).len(), 9 + 6 + 1);
     }
 }
