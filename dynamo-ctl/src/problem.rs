@@ -180,8 +180,12 @@ impl From<ClientError> for Problem {
         // If a single node responded, the cause would repeat the error, so only name the node.
         let reported_by = error.answered_by().map(ToString::to_string);
         let (message, hint) = match error.failure() {
-            Some(Failure::NotStaged { reason, hint, .. }) => (format!("{reason}: nothing was staged"), Some(hint.clone())),
-            _ if error.is_their_certificate_out_of_date() => (NODE_CERTIFICATE_EXPIRED.to_owned(), error.hint()),
+            Some(Failure::NotStaged { reason, hint, .. }) => {
+                (format!("{reason}: nothing was staged"), Some(hint.clone()))
+            }
+            _ if error.is_their_certificate_out_of_date() => {
+                (NODE_CERTIFICATE_EXPIRED.to_owned(), error.hint())
+            }
             _ => (error.to_string(), error.hint()),
         };
         Self {

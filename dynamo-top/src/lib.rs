@@ -9,7 +9,6 @@
 //! | [`text`] | formatting of numbers and times |
 //! | [`stats`] | compact histograms and other measurement types |
 //! | [`tui`] | terminal handling, widgets, themes and key bindings |
-//! | `compat` | recordings and audit logs of older releases |
 //! | [`input`] | polling nodes; writing and replaying recordings |
 //! | [`state`] | the observed cluster state and its history |
 //! | [`app`] | that state together with the settings and the user's selections |
@@ -24,7 +23,6 @@
 pub mod app;
 pub mod batch;
 pub mod cli;
-mod compat;
 pub mod control;
 pub mod input;
 pub mod model;

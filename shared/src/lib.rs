@@ -21,7 +21,6 @@
 #![warn(missing_docs)]
 
 pub mod balance;
-pub mod compat;
 pub mod context;
 pub mod error;
 pub mod id;

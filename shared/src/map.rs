@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::settings::ClusterSettings;
 use crate::id::{BucketId, ClusterId, Name, NodeId};
 use crate::level::Durability;
 use crate::quorum::Quorum;

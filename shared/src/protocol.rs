@@ -1,27 +1,22 @@
-//! Protocol versioning, which lets messages and stored rows evolve while releases stay compatible.
+//! Protocol versions, which let messages and stored data change between releases.
 //!
 //! The encoding is not self-describing: a reader that expects an extra field would consume the next value. So
-//! every released format has a version number, the [`Protocol`], and both ends of a connection use the same
-//! one.
+//! each released format has a number, the [`Protocol`], and a value is decoded in the protocol that encoded it.
 //!
-//! - **Connections** negotiate it in the TLS handshake, together with the plane (`dynamo-peer/2`). The
-//!   dialler offers every version that it supports, and the newest common one applies for the life of the
-//!   connection. A message that an older peer would misread is not sent, and the caller gets an error that
-//!   names that node.
-//! - **A node's persistent state, and anything that is hashed,** uses [`encode_oldest`], and the row's first
-//!   byte records the format. Data that uses no new feature keeps its encoding, so that an older release can
-//!   still open the store.
-//! - **The cluster metadata** records the protocol that every member, including a joining one, must support.
-//!   It may contain nothing that needs a newer one. `upgrade finish` raises it once all members are upgraded
-//!   and no rollback is needed. A new cluster starts at the newest version that all its nodes support.
-//! - **Records**, and anything else that is compared byte for byte, cannot gain fields: two releases would
-//!   see equal replicas as different. An extension needs its own format, which may be written only once the
-//!   cluster's protocol allows it.
+//! | What | Protocols | Chosen by |
+//! |---|---|---|
+//! | Messages | [`Protocol::live`] | The TLS handshake: the newest that both ends offer, as in `dynamo-peer/8` |
+//! | Cluster metadata, a node's persistent state, and what is hashed | [`Protocol::all`] | [`encode_oldest`], so that a value keeps its bytes until it uses something new |
+//! | Reports in recordings | [`Protocol::all`] | The recording's header |
+//! | Records, and what else is compared byte for byte | [`Protocol::FIRST`] | [`encode_plain`] |
 //!
-//! # Changing a message
-//! Never remove, reorder or retype a released field. A public type of this crate may grow only if it is
-//! `#[non_exhaustive]`; the core's types always may. Append new fields and variants, and annotate them with the
-//! protocol that introduced them. There are three annotations, depending on how an older reader is affected:
+//! The cluster metadata records the protocol that every member must support, and contains nothing that needs a newer
+//! one. `upgrade finish` raises it. Records cannot gain fields, because two releases would see equal replicas as
+//! different. An extension needs its own format, which may be written once the cluster's protocol allows it.
+//!
+//! # Adding a field or variant
+//! Append it, and annotate it with the number of [`Protocol::NEWEST`], after incrementing that if it has been
+//! released. There are three annotations, depending on how an older reader is affected:
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
@@ -31,10 +26,10 @@
 //! struct Put {
 //!     value: String,
 //!     // Informational: omitted for older readers, and the default if the sender is older.
-//!     #[serde(with = "InfoSince::<2>")]
+//!     #[serde(with = "InfoSince::<8>")]
 //!     sent_by: Option<String>,
 //!     // Changes the meaning of the request: encoding for an older reader fails unless it is the default.
-//!     #[serde(with = "DemandSince::<2>")]
+//!     #[serde(with = "DemandSince::<8>")]
 //!     only_if_absent: bool,
 //! }
 //!
@@ -42,10 +37,10 @@
 //! enum Request {
 //!     Put(Put),
 //!     // A new message: never sent to an older reader.
-//!     Count(#[serde(with = "MessageSince::<2>")] ()),
+//!     Count(#[serde(with = "MessageSince::<8>")] ()),
 //! }
 //!
-//! let old = Protocol::FIRST;
+//! let old = Protocol::numbered(7);
 //! let put = Put { value: "milk".into(), sent_by: Some("till-7".into()), only_if_absent: false };
 //! let bytes = encode_for(old, &put).unwrap();
 //! assert_eq!(decode_from::<Put>(old, "put", &bytes), Ok(Put { sent_by: None, ..put }));
@@ -55,12 +50,16 @@
 //! assert!(encode_for(old, &Request::Count(())).is_err());
 //! ```
 //!
-//! A newer protocol may also encode a field more compactly. Such a field selects its format with
-//! [`Protocol::spoken`]. Code never compares version numbers: it names a `Feature` and calls
-//! `Protocol::supports`.
+//! A field whose encoding changes selects it with [`Protocol::spoken`].
 //!
-//! Annotate with the number of [`Protocol::NEWEST`], after incrementing it if that version has been released.
-//! `dynamo-node/core/tests/formats` records every released format, and explains what to do when it fails.
+//! # Retiring
+//! Fields and variants are encoded by position, so never remove, reorder or retype one. A variant that no live
+//! protocol sends keeps its position as `Retired3(Never)`: see [`Never`].
+//!
+//! Once [`Protocol::OLDEST_LIVE`] has reached an annotation's number, remove the annotation from messages, and keep the
+//! field. Stored types and the reports in recordings keep theirs for ever.
+//!
+//! `dynamo-node/core/tests/formats` records every format, and explains what to do when it fails.
 
 use std::cell::Cell;
 
@@ -97,7 +96,7 @@ impl Protocol {
         (Self::OLDEST_LIVE.0..=Self::NEWEST.0).rev().map(Self)
     }
 
-    /// The protocol with this number, if it is supported.
+    /// The protocol with this number, if this release can read it.
     pub fn known(number: u16) -> Option<Self> {
         Self::all().find(|protocol| protocol.0 == number)
     }
@@ -118,7 +117,7 @@ impl Protocol {
     }
 }
 
-/// A peer that reports no protocol runs the first release.
+/// Data that names no protocol is from the first release.
 impl Default for Protocol {
     fn default() -> Self {
         Self::FIRST
@@ -407,20 +406,6 @@ impl<const SINCE: u16> MessageSince<SINCE> {
             return T::deserialize(from);
         }
         Err(D::Error::custom(format_args!("a message of protocol {SINCE}")))
-    }
-}
-
-/// [`MessageSince`] for a variant without fields.
-#[derive(Debug)]
-pub(crate) struct UnitSince<const SINCE: u16>;
-
-impl<const SINCE: u16> UnitSince<SINCE> {
-    pub(crate) fn serialize<S: Serializer>(to: S) -> Result<S::Ok, S::Error> {
-        MessageSince::<SINCE>::serialize(&(), to)
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<(), D::Error> {
-        MessageSince::<SINCE>::deserialize(from)
     }
 }
 

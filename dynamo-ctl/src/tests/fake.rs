@@ -12,7 +12,6 @@ use dynamo_setup::ProfileEditor;
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Settings, Subject, Window,
 };
-use dynamo_types::compat::{decode_command, decode_query};
 use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, ClusterId, NodeId, PlanId};
 use dynamo_types::level::Durability;
@@ -21,6 +20,7 @@ use dynamo_types::token::Partitions;
 use dynamo_types::wire::admin::{AdminResult, Done};
 use dynamo_types::wire::cluster::{ClusterView, RingView};
 use dynamo_types::wire::control::{Command, Query, QueryResult, Report};
+use dynamo_types::wire::envelope::{decode_command, decode_query};
 use dynamo_types::wire::operation::{OperationState, Transfer};
 use dynamo_types::wire::plan::{Author, Change, Plan, Proposal, Staged};
 use dynamo_types::wire::replication::{ReplicationReport, StagedReplicas};
@@ -221,8 +221,7 @@ async fn serve_connection(connection: Connection, number: usize, fake: Arc<Mutex
         let mut fake = fake.lock().unwrap();
         responder.answer(match connection.plane() {
             Plane::Status => {
-                let (query, format) = decode_query(connection.protocol(), &payload).unwrap();
-                format.encode(connection.protocol(), fake.query(number, query)).unwrap()
+                encode(&fake.query(number, decode_query(connection.protocol(), &payload).unwrap()))
             }
             Plane::Client => encode(&fake.request(&decode("request", &payload).unwrap())),
             _ => encode(&fake.command(number, decode_command(connection.protocol(), &payload).unwrap())),

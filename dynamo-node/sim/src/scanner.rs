@@ -90,10 +90,6 @@ impl Scanner {
         progress.keys.extend(page.keys.iter().cloned());
         if let Some(next) = progress.scan.following(page) {
             progress.scan = next;
-            // A Redis cursor carries no key.
-            if progress.scan.seek.is_some() && world.rng.chance(500) {
-                progress.scan.seek = None;
-            }
             return self.wake_in(world, 1);
         }
         if let Some(listing) = history.listings.get_mut(progress.number) {

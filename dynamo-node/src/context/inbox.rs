@@ -15,7 +15,6 @@ use dynamo_core::interface::input::{Intake, shard_of_body, shard_of_request};
 use dynamo_core::interface::message::Envelope;
 use dynamo_core::time::LONG_PAUSE_MS;
 use dynamo_transport::{Connection, Responder};
-use dynamo_types::compat::ReplyFormat;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::control::{Command, Query, QueryResult};
@@ -190,14 +189,13 @@ pub(crate) struct AuditedCommand {
     pub(crate) entry: PendingEntry,
 }
 
-/// The sender of a query, and the format that its release expects.
+/// The sender of a query.
 #[derive(Debug)]
-pub(crate) struct ReportTo(pub(crate) Responder, pub(crate) ReplyFormat);
+pub(crate) struct ReportTo(pub(crate) Responder);
 
 impl ReportTo {
     pub(crate) fn send(self, result: QueryResult) {
-        let encoded = self.1.encode(self.0.protocol(), result);
-        send_encoded(self.0, encoded);
+        send_response(self.0, &result);
     }
 }
 

@@ -14,11 +14,11 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::interface::effect::Reply;
 use dynamo_transport::{Connection, Responder};
-use dynamo_types::compat::{decode_command, decode_query};
 use dynamo_types::error::Failure;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::admin::{AdminResult, Done};
 use dynamo_types::wire::control::{Command, Query};
+use dynamo_types::wire::envelope::{decode_command, decode_query};
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::plan::Author;
 use tokio::sync::mpsc::UnboundedSender;
@@ -57,8 +57,8 @@ struct Call<'a> {
 
 impl Call<'_> {
     async fn query(self, payload: &[u8]) -> Option<NodeRequest> {
-        let (query, format) = match self.server.admit(decode_query(self.connection.protocol(), payload)) {
-            Ok(decoded) => decoded,
+        let query = match self.server.admit(decode_query(self.connection.protocol(), payload)) {
+            Ok(query) => query,
             Err(failure) => return self.reject("look", failure),
         };
         let (roles, handler) = table::query(&query);
@@ -69,7 +69,7 @@ impl Call<'_> {
         if matches!(query, Query::Configuration) && self.connection.identity().node.is_some() {
             self.server.lifecycle.expect_sentinel_clients();
         }
-        let to = ReportTo(self.responder, format);
+        let to = ReportTo(self.responder);
         match handler {
             QueryHandler::Connection => handlers::read(self.server, &query, to),
             QueryHandler::Record => to.send(handlers::record(self.server, self.connection, query).await),
@@ -170,7 +170,8 @@ impl Turn<'_> {
                 // A node responds once it has stored the change, so this one never would. `Busy` makes tools try
                 // the next node.
                 CommandHandler::Metadata if self.store.integrity().missing_path.is_some() => {
-                    PendingCommand(audited.entry, to).finish(self.server, &Err(Failure::Busy { node, cause: None }));
+                    PendingCommand(audited.entry, to)
+                        .finish(self.server, &Err(Failure::Busy { node, cause: None }));
                 }
                 CommandHandler::Metadata | CommandHandler::Local => {
                     return Some(NodeRequest::Command(audited, to));

@@ -7,10 +7,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::{Endpoint, Settings};
-use dynamo_types::compat::encode_query;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::control::Query;
+use dynamo_types::wire::envelope::encode_query;
 use futures_util::StreamExt;
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;
@@ -82,7 +82,7 @@ impl Report {
         sending.any(std::future::ready).await
     }
 
-    /// Returns whether another node responded. Releases before protocol 7 get nothing.
+    /// Returns whether another node responded.
     async fn send(&self, address: SocketAddr) -> bool {
         let Ok(connection) = self.endpoint.dial(address, Plane::Status).await else { return false };
         if connection.identity().node == self.endpoint.identity().node {

@@ -1,4 +1,4 @@
-//! The client plane: get, put, delete, keys, map.
+//! The client plane: get, put, delete, scan, map.
 //!
 //! Only a reader's permission and the size of a batch are checked here.
 //! Other limits, quorums and contexts are the core's.
@@ -92,8 +92,6 @@ fn only_reads(verb: &Verb) -> bool {
         Verb::Get(_)
         | Verb::Inspect(_)
         | Verb::Map { .. }
-        | Verb::Keys(_)
-        | Verb::Listing(_)
         | Verb::Scan(_)
         | Verb::Records(_)
         | Verb::Digests(_) => true,

@@ -4,13 +4,13 @@ use dynamo_transport::Subject;
 use dynamo_types::error::Failure;
 use dynamo_types::id::BucketId;
 use dynamo_types::quorum::Quorum;
-use dynamo_types::token::PartitionId;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::admin::{BucketExpects, Done};
-use dynamo_types::wire::client::{Keys, Put};
+use dynamo_types::wire::client::Put;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::rpc::{Answer, Verb};
+use dynamo_types::wire::scan::Scan;
 use dynamo_types::wire::settings::BucketConfigPatch;
 
 use crate::fixture::{Caller, Fixture, name};
@@ -117,18 +117,14 @@ async fn deleted_bucket_is_dropped_even_by_a_member_that_was_down() {
 /// Lists a bucket's keys in pages of `limit` rows.
 async fn listed(client: &Caller, bucket: BucketId, limit: u32) -> Vec<String> {
     let mut listed = Vec::new();
-    for partition in (0..16).map(PartitionId) {
-        let mut after = None;
-        loop {
-            let page = client.request(Verb::Keys(Keys { bucket, partition, after, limit })).await;
-            let Ok(Answer::Keys(page)) = page else { panic!("{page:?}") };
-            listed.extend(page.keys.iter().map(|key| String::from_utf8(key.as_bytes().to_vec()).unwrap()));
-            assert!(listed.len() as u64 <= 2 * KEYS, "it lists them again and again");
-            after = page.next;
-            if after.is_none() {
-                break;
-            }
-        }
+    let mut next = Some(Scan::new(bucket));
+    while let Some(mut scan) = next {
+        scan.limit = limit;
+        let page = client.request(Verb::Scan(scan.clone())).await;
+        let Ok(Answer::Scanned(page)) = page else { panic!("{page:?}") };
+        listed.extend(page.keys.iter().map(|key| String::from_utf8(key.as_bytes().to_vec()).unwrap()));
+        assert!(listed.len() as u64 <= 2 * KEYS, "it lists them again and again");
+        next = scan.following(&page);
     }
     listed.sort_unstable();
     listed

@@ -14,7 +14,6 @@ use dynamo_node::{Config, Daemon, StartError};
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Issued, LinkError, Settings, Subject, Window,
 };
-use dynamo_types::compat::{encode_command, encode_query};
 use dynamo_types::context::Context;
 use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, ClusterId, Name, NodeId, RequestId};
@@ -25,6 +24,7 @@ use dynamo_types::token::Partitions;
 use dynamo_types::wire::admin::{AdminResult, Init, InitMember};
 use dynamo_types::wire::client::{Get, Got, Put, Written};
 use dynamo_types::wire::control::{self, Query, QueryResult, Report};
+use dynamo_types::wire::envelope::{encode_command, encode_query};
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
 use dynamo_types::wire::status::Whoami;

@@ -1,15 +1,13 @@
-//! Which roles may send each request, in its current form and in those of earlier releases.
+//! Which roles may send each request.
 
 use dynamo_transport::{LinkError, Subject};
-use dynamo_types::compat::split_query;
 use dynamo_types::error::Failure;
 use dynamo_types::token::PartitionId;
-use dynamo_types::wire::admin::{Admin, AdminResult};
+use dynamo_types::wire::Plane;
 use dynamo_types::wire::audit::{BulkResolve, MassDeletion};
 use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::conflict::ConflictsAsked;
 use dynamo_types::wire::control::{Command, Query};
-use dynamo_types::wire::look::LookResult;
 use dynamo_types::wire::node::BackupRecord;
 use dynamo_types::wire::plan::Objective;
 use dynamo_types::wire::replication::PlanQuery;
@@ -17,7 +15,6 @@ use dynamo_types::wire::scan::RecordScan;
 use dynamo_types::wire::slowlog::SlowLogQuery;
 use dynamo_types::wire::telemetry::{Resolution, Since, Start};
 use dynamo_types::wire::usage::LargestKeysQuery;
-use dynamo_types::wire::{Plane, Protocol};
 
 use crate::fixture::{Fixture, name, node_subject};
 
@@ -87,7 +84,7 @@ fn denial<T>(result: Result<T, Failure>) -> Option<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_role_may_send_only_its_requests_in_old_and_current_form() {
+async fn each_role_may_send_only_its_requests() {
     let fixture = Fixture::new();
     let _node = fixture.start_single_node().await;
     for (role, subject) in [
@@ -102,11 +99,6 @@ async fn each_role_may_send_only_its_requests_in_old_and_current_form() {
                 .then(|| format!("{action} requires the {roles} role; the certificate's role is {role}"));
             for query in queries {
                 assert_eq!(denial(caller.query(&query).await), expected, "{role}: {query:?}");
-                let Some((look, rest)) = split_query(Protocol::numbered(3), &query) else { continue };
-                assert_eq!(denial(caller.ask::<_, LookResult>(&look).await), expected, "{role}: {look:?}");
-                if let Some(rest) = rest {
-                    assert_eq!(denial(caller.query(&rest).await), expected, "{role}: {rest:?}");
-                }
             }
         }
         if role == "admin" {
@@ -114,7 +106,7 @@ async fn each_role_may_send_only_its_requests_in_old_and_current_form() {
             assert!(report.is_measured() && report.descriptors_limit.is_some(), "{report:?}");
             let admin = fixture.caller(1, &subject, Plane::Admin).await;
             admin.command(&Command::Pause { pause: true }).await.unwrap();
-            admin.ask::<_, AdminResult>(&Admin::Pause { pause: false }).await.unwrap();
+            admin.command(&Command::Pause { pause: false }).await.unwrap();
         } else {
             let error = fixture.dialler(&subject).dial(fixture.address(1), Plane::Admin).await.unwrap_err();
             assert!(matches!(error, LinkError::Refused { .. }), "{role}: {error}");

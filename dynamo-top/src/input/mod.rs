@@ -1,6 +1,7 @@
 //! The source of node responses and of the current time: a live cluster or a recording.
 
 pub mod demo;
+pub(crate) mod migration;
 pub mod poller;
 pub mod recorder;
 pub mod recording;

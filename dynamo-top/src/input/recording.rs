@@ -18,7 +18,7 @@
 //! | `reports` | [`Report`](dynamo_types::wire::control::Report)s in wire encoding, as base64 |
 //! | `scan` | a [`Scan`](super::poller::Scan) for the largest keys, encoded likewise; optional |
 //! | `silent` | replaces `reports` if the request failed: the error text |
-//! | `seen` | only from releases 0.1 to 0.3: one response in their encoding, which precedes any `reports` |
+//! | `seen` | only from releases 0.1 to 0.3: one response in their encoding (see `migration`), which precedes any `reports` |
 //!
 //! A recording contains key names, but no values.
 //!
@@ -34,7 +34,7 @@ use dynamo_types::wire::protocol::{Protocol, decode_from};
 use dynamo_types::wire::{self, NotAMessage, Plane};
 use serde::{Deserialize, Serialize};
 
-use crate::compat::decode_seen;
+use crate::input::migration::{decode_reports, decode_seen};
 use crate::input::poller::Response;
 
 /// The value of the header's `format` field.
@@ -155,9 +155,7 @@ pub fn read(protocol: Protocol, line: &str) -> Result<Response, ParseError> {
         return Err(malformed("expected exactly one of `reports` and `silent`"));
     }
     let mut reports = Vec::from_iter(decode(&line.seen, |bytes| decode_seen(protocol, bytes))?);
-    reports.append(
-        &mut decode(&line.reports, |bytes| decode_from(protocol, "reports", bytes))?.unwrap_or_default(),
-    );
+    reports.append(&mut decode(&line.reports, |bytes| decode_reports(protocol, bytes))?.unwrap_or_default());
     let scan = decode(&line.scan.unwrap_or_default(), |bytes| decode_from(protocol, "scan", bytes))?;
     Ok(Response { scan, ..Response::new(line.at_ms, line.from, line.silent.map_or(Ok(reports), Err)) })
 }

@@ -8,6 +8,7 @@ use dynamo_files::text::TextReader;
 use dynamo_types::wire::Protocol;
 use flate2::bufread::MultiGzDecoder;
 
+use crate::input::migration::Measurements;
 use crate::input::poller::Response;
 use crate::input::recording::{self, Header, ParseError};
 
@@ -38,6 +39,7 @@ pub struct Replay {
     path: PathBuf,
     header: Header,
     protocol: Protocol,
+    measurements: Measurements,
     input: Box<dyn BufRead + Send>,
     /// The line that was read last, and its number.
     text: String,
@@ -66,6 +68,7 @@ impl Replay {
             path: path.to_owned(),
             header: Header::new(String::new(), 0, Vec::new()),
             protocol: Protocol::NEWEST,
+            measurements: Measurements::default(),
             input: Box::new(input),
             text: String::new(),
             line: 0,
@@ -106,7 +109,10 @@ impl Replay {
     fn advance(&mut self) {
         self.next = match self.next_line() {
             Ok(true) => match recording::read(self.protocol, &self.text) {
-                Ok(response) => Some(response),
+                Ok(mut response) => {
+                    self.measurements.complete(&mut response);
+                    Some(response)
+                }
                 Err(source) => {
                     self.failure = Some(self.corrupt(source));
                     None

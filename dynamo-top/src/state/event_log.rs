@@ -169,7 +169,7 @@ impl EventLog {
                 AuditKind::Asked => continue,
                 AuditKind::Note => {
                     let boot = entry.event.request.and_then(|request| request.get("boot")?.as_u64());
-                    match boot.map(Boot).or_else(|| crate::compat::parse_boot(&entry.event.what)) {
+                    match boot.map(Boot).or_else(|| crate::input::migration::parse_boot(&entry.event.what)) {
                         Some(boot) => self.started(node, boot, entry.at_ms),
                         None => self.record(entry.at_ms, EntryKind::Audit, Some(node), entry.event.what),
                     }

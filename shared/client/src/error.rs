@@ -151,8 +151,7 @@ impl ClientError {
     pub fn answered_by(&self) -> Option<&str> {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };
         let (first, others) = attempts.split_first()?;
-        let is_same_failure =
-            matches!(&first.cause, AttemptError::Failure(returned) if returned == failure);
+        let is_same_failure = matches!(&first.cause, AttemptError::Failure(returned) if returned == failure);
         (is_same_failure && others.iter().all(|other| other == first)).then_some(first.node.as_str())
     }
 

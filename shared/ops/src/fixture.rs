@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use dynamo_client::Settings;
 use dynamo_transport::{Authority, Clock, Connection, Credentials, Endpoint, Incoming, Subject, Window};
-use dynamo_types::compat::{decode_command, decode_query};
 use dynamo_types::id::{ClusterId, NodeId};
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::admin::AdminResult;
 use dynamo_types::wire::control::{Command, Query, QueryResult};
+use dynamo_types::wire::envelope::{decode_command, decode_query};
 use dynamo_types::wire::protocol::encode_for;
 
 use crate::admin::Administrator;
@@ -101,7 +101,7 @@ async fn serve_connection(connection: Connection, index: usize, handlers: Arc<Ha
         let Incoming::Ask { payload, responder } = incoming else { continue };
         let protocol = connection.protocol();
         let response = if connection.plane() == Plane::Status {
-            let (query, _) = decode_query(protocol, &payload).unwrap();
+            let query = decode_query(protocol, &payload).unwrap();
             (handlers.query.lock().unwrap())(index, query).map(|result| encode_for(protocol, &result))
         } else {
             let command = decode_command(protocol, &payload).unwrap();

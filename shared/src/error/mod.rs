@@ -6,8 +6,8 @@ mod code;
 
 use serde::{Deserialize, Serialize};
 
-use crate::quorum::NotAQuorum;
 use crate::protocol::{InfoSince, MessageSince};
+use crate::quorum::NotAQuorum;
 pub use busy::BusyCause;
 pub use code::ErrorCode;
 
@@ -273,7 +273,9 @@ impl Failure {
             Self::BadQuorum { .. } => ErrorCode::BadQuorum,
             Self::ContextForged => ErrorCode::ContextForged,
             Self::ContextForeign => ErrorCode::ContextForeign,
-            Self::QuorumNotMet { .. } | Self::SiteUnavailable { .. } | Self::AwaitingUpgrade { .. } => ErrorCode::QuorumNotMet,
+            Self::QuorumNotMet { .. } | Self::SiteUnavailable { .. } | Self::AwaitingUpgrade { .. } => {
+                ErrorCode::QuorumNotMet
+            }
             Self::OutcomeUnknown { .. } => ErrorCode::OutcomeUnknown,
             Self::DeadlinePassed { .. } => ErrorCode::DeadlinePassed,
             Self::StoreFailed { .. } => ErrorCode::StoreFailed,

@@ -4,8 +4,6 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::admin::Admin;
-pub use crate::compat::settings::BucketPatch;
 use crate::error::Failure;
 use crate::id::{BucketId, Name, NodeId, OperationId, PlanId};
 use crate::level::Durability;

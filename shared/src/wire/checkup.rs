@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::protocol::InfoSince;
-
 /// Whether a running node would start again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartCheck {
@@ -16,7 +14,6 @@ pub struct StartCheck {
     /// When that file was last modified.
     pub modified_ms: Option<u64>,
     /// What is wrong with its host, although it would start there.
-    #[serde(default, with = "InfoSince::<6>")]
     pub host: Vec<HostProblem>,
 }
 

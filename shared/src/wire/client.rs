@@ -1,17 +1,12 @@
-//! The client plane: get, put, delete, key listings and the cluster map.
-//!
-//! These types are released and do not change. Nodes and clients wrap them in the envelopes of
-//! [`rpc`](super::rpc).
+//! The gets and puts of the client plane, and their results. [`rpc`](super::rpc) has the envelopes.
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::rpc::{Answer, Request, Response, Verb};
 use crate::context::Context;
 use crate::id::{BucketId, NodeId};
 use crate::key::{Key, Value};
 use crate::level::Durability;
 use crate::map::ConflictPolicy;
-use crate::token::PartitionId;
 use crate::wire::conflict::Circumstances;
 
 /// Reads one key.
@@ -48,36 +43,10 @@ pub struct Put {
     pub time_to_live_ms: Option<u64>,
 }
 
-/// Lists the keys of one partition.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Keys {
-    /// The bucket.
-    pub bucket: BucketId,
-    /// The partition.
-    pub partition: PartitionId,
-    /// Only keys after this one in token order.
-    pub after: Option<Key>,
-    /// The page size, up to [`KEYS_PAGE_MAX`].
-    pub limit: u32,
-}
-
-/// Lists the keys of several partitions in one request, since most partitions of a large ring hold few keys.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Listing {
-    /// The bucket.
-    pub bucket: BucketId,
-    /// The partitions in ring order, up to [`LISTING_PARTITIONS_MAX`].
-    pub partitions: Vec<PartitionId>,
-    /// In the first partition, only keys after this one.
-    pub after: Option<Key>,
-    /// The page size, up to [`KEYS_PAGE_MAX`].
-    pub limit: u32,
-}
-
-/// Maximum number of partitions in a [`Listing`].
+/// Maximum number of partitions that one page of a listing covers.
 pub const LISTING_PARTITIONS_MAX: u32 = 4096;
 
-/// Maximum number of keys in a response to [`Keys`].
+/// Maximum number of keys in a page of a [`Scan`](super::scan::Scan).
 pub const KEYS_PAGE_MAX: u32 = 4096;
 
 /// The result of a get.
@@ -139,25 +108,4 @@ pub struct Written {
     pub fallbacks: u8,
     /// The durability that all of them reached.
     pub durability: Durability,
-}
-
-/// A page of keys.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeysPage {
-    /// Keys that have at least one value that is neither deleted nor expired.
-    pub keys: Vec<Key>,
-    /// Pass this as `after` to get the next page. `None` on the last page.
-    pub next: Option<Key>,
-}
-
-/// A page of the keys of several partitions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Listed {
-    /// Keys that have at least one value that is neither deleted nor expired, by partition. Empty partitions
-    /// are omitted.
-    pub keys: Vec<(PartitionId, Vec<Key>)>,
-    /// Partitions that must be listed from another owner.
-    pub unlisted: Vec<PartitionId>,
-    /// The partition at which the next page starts, and the key to resume after. `None` on the last page.
-    pub next: Option<(PartitionId, Option<Key>)>,
 }

@@ -121,10 +121,10 @@ pub struct Traffic {
     pub bytes_in: u64,
     /// Bytes sent.
     pub bytes_out: u64,
-    /// The estimated CPU time on all nodes in microseconds, for comparing clients. Nodes before protocol 5 report 0.
+    /// The estimated CPU time on all nodes in microseconds, for comparing clients. Zero in old recordings.
     #[serde(default, with = "InfoSince::<5>")]
     pub work_us: u64,
-    /// Puts and deletes that left their key with siblings. Nodes before protocol 7 report 0.
+    /// Puts and deletes that left their key with siblings. Zero in old recordings.
     #[serde(default, with = "InfoSince::<7>")]
     pub sibling_writes: u64,
     /// Those of `sibling_writes` that had no context.

@@ -135,11 +135,6 @@ impl Program {
     pub fn this() -> Self {
         Self { version: env!("CARGO_PKG_VERSION").to_owned(), speaks: Protocol::NEWEST }
     }
-
-    /// Release 0.1, which does not report its version to peers.
-    pub fn first() -> Self {
-        Self { version: "0.1.0".to_owned(), speaks: Protocol::FIRST }
-    }
 }
 
 /// Limits on partition transfers.

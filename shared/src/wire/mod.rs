@@ -15,7 +15,7 @@ pub mod cluster;
 pub mod conditional;
 pub mod conflict;
 pub mod control;
-mod feature;
+pub mod envelope;
 pub mod frame;
 pub mod hint;
 pub mod inspect;
@@ -43,15 +43,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use feature::Feature;
 pub use crate::protocol::{self, Never, NotAMessage, Protocol};
-
-/// The released path of [`status`], and of the requests that [`control`] supersedes.
-pub mod look {
-    pub use super::status::*;
-    pub use crate::compat::look::{Look, LookResult, Seen};
-    pub use crate::compat::status::{NodeStatus, PeerStatus};
-}
 
 /// A class of traffic with its own connections. A certificate's role determines which planes it may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

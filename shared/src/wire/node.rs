@@ -86,10 +86,10 @@ pub struct NodeReport {
     #[serde(default, with = "InfoSince::<4>")]
     pub lacking: Vec<PartitionId>,
     /// The percentage of the store's time available to background work, which adapts to the request load.
-    /// `None` for older releases.
+    /// `None` in old recordings.
     #[serde(default, with = "InfoSince::<4>")]
     pub background_percent: Option<u8>,
-    /// Host details and recent events. `None` for older releases.
+    /// Host details and recent events. `None` in old recordings.
     #[serde(default, with = "InfoSince::<4>")]
     pub vitals: Option<Box<Vitals>>,
     /// Operations that failed and have not succeeded since.
@@ -214,14 +214,14 @@ pub struct RenewalRequest {
 }
 
 impl NodeReport {
-    /// Whether the report has measurements. Nodes before release 0.3 take none.
+    /// Whether the report has measurements. Old recordings have none.
     pub fn is_measured(&self) -> bool {
         self.wall_ms != 0
     }
 }
 
-/// The CPU time and disk I/O of a node's process in some period. A field is `None` if the system or the node's
-/// release does not report it.
+/// The CPU time and disk I/O of a node's process in some period. A field is `None` if the system does not
+/// report it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ProcessUsage {
@@ -307,7 +307,7 @@ pub struct PeerLink {
     /// Set if the peer's absence held up the last round of tombstone collection.
     #[serde(default, with = "InfoSince::<4>")]
     pub purge_blocker: Option<PurgeBlocker>,
-    /// How long requests wait to be sent to the peer. `None` for older releases.
+    /// How long requests wait to be sent to the peer. `None` in old recordings.
     #[serde(default, with = "InfoSince::<4>")]
     pub queue: Option<SendQueue>,
     /// Set while this node lets others coordinate, because the peer responds much later than they do.
@@ -450,7 +450,7 @@ pub enum Probe {
     Passes,
     /// Only small packets: an MTU black hole in at least one direction.
     SmallOnly,
-    /// None: the path is cut, or the peer is not running or older than release 0.3.
+    /// None: the path is cut, or the peer is not running.
     NoAnswer,
 }
 

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::protocol::DemandSince;
 use super::usage::Usage;
-pub use crate::compat::settings::{BucketOptions, BucketOptionsPatch};
 use crate::error::Failure;
 use crate::id::Name;
 
@@ -39,6 +38,16 @@ impl Quota {
         }
         Ok(())
     }
+}
+
+/// The settings of a bucket that clients do not need for routing, so that its [`Bucket`](crate::map::Bucket) lacks them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BucketOptions {
+    /// The soft quota.
+    pub quota: Quota,
+    /// Whether every operation goes through consensus.
+    pub linearizable: bool,
 }
 
 /// Additional settings of a token.

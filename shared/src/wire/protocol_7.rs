@@ -50,7 +50,9 @@ fn to_text(failure: &Failure) -> Failure {
     match failure {
         Failure::OverQuota { reason } => Failure::Refused { reason: format!("{OVER_QUOTA}{reason}") },
         // After this text, a client tries another node.
-        Failure::SiteUnavailable { reason } | Failure::AwaitingUpgrade { reason } => Failure::Refused { reason: format!("{SITE_UNAVAILABLE}{reason}") },
+        Failure::SiteUnavailable { reason } | Failure::AwaitingUpgrade { reason } => {
+            Failure::Refused { reason: format!("{SITE_UNAVAILABLE}{reason}") }
+        }
         Failure::NotStaged { reason, hint, is_conflict } => {
             let reason = format!("{reason}{NOTHING_STAGED}{hint}");
             if *is_conflict { Failure::Conflict { reason } } else { Failure::Refused { reason } }
@@ -132,8 +134,11 @@ mod tests {
 
     #[test]
     fn fields_travel_as_the_texts_of_release_0_7() {
-        let not_staged =
-            |is_conflict| Failure::NotStaged { reason: "n4 is up".into(), hint: "stop it; retry".into(), is_conflict };
+        let not_staged = |is_conflict| Failure::NotStaged {
+            reason: "n4 is up".into(),
+            hint: "stop it; retry".into(),
+            is_conflict,
+        };
         for (failure, variant, text) in [
             (Failure::OverQuota { reason: "a".into() }, REFUSED, "quota exceeded: a"),
             (Failure::SiteUnavailable { reason: "b".into() }, REFUSED, "site unavailable: b"),

@@ -170,7 +170,7 @@ impl Quarantined {
 }
 
 impl QuarantinedValue {
-    /// A collection takes two values, its type and its encoding. Older tools refuse to restore two values to such a bucket.
+    /// A collection takes two values, its type and its encoding.
     pub fn of_collection(data_type: DataType, encoded: Self) -> Vec<Self> {
         vec![
             Self { value: Some(data_type.name().into()), wall_ms: 0, expires_ms: encoded.expires_ms },

@@ -1,5 +1,5 @@
-//! Changes of the replication factor and of single partitions. [`Change`] is released and cannot grow, so they
-//! are staged beside it, and are part of the same plan.
+//! Changes of the replication factor and of single partitions. They are staged beside each [`Change`] of
+//! members, and are part of the same plan.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::balance::{Reassignment, StagedReassignment};
 use super::plan::{Author, Change};
-use super::protocol::{DemandSince, InfoSince};
+use super::protocol::InfoSince;
 use crate::id::OperationId;
 use crate::quorum::Quorum;
 
@@ -94,13 +94,13 @@ pub struct PlanQuery {
     /// A replication factor, which takes the place of a staged one.
     pub replicas: Option<u8>,
     /// Changes of partitions' owners.
-    #[serde(default, with = "DemandSince::<4>")]
+    #[serde(default)]
     pub reassignments: Vec<Reassignment>,
     /// Previews the plan as it would be with local quorums. Staging ignores it.
-    #[serde(default, with = "DemandSince::<5>")]
+    #[serde(default)]
     pub assumes_local_quorums: bool,
-    /// Asks for the plan to commit without a majority. Older nodes return the staged one.
-    #[serde(default, with = "InfoSince::<6>")]
+    /// Asks for the plan to commit without a majority.
+    #[serde(default)]
     pub is_override: bool,
 }
 

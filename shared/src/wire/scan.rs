@@ -6,7 +6,6 @@ use crate::id::BucketId;
 use crate::key::Key;
 use crate::token::{PartitionId, Partitions, Token};
 use crate::wire::client::{Got, KEYS_PAGE_MAX};
-use crate::wire::protocol::InfoSince;
 
 /// Asks for one page of the keys in a token range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,14 +17,13 @@ pub struct Scan {
     pub first: Token,
     /// The last token of the range, included.
     pub last: Token,
-    /// A key shortly before the range, if one is known. It only saves time: nodes before protocol 3 can seek to a key, not to a token.
-    pub seek: Option<Key>,
+    /// Ignored. Protocol 7 has a key here.
+    retired: Option<Key>,
     /// The page size, up to [`KEYS_PAGE_MAX`].
     pub limit: u32,
     /// The read quorum for each partition. Defaults to the bucket's R, then the cluster's.
     pub r: Option<u8>,
-    /// Only keys with this prefix. Nodes before protocol 4 return the other keys too.
-    #[serde(with = "InfoSince::<4>")]
+    /// Only keys with this prefix.
     pub prefix: Vec<u8>,
 }
 
@@ -34,7 +32,7 @@ impl Scan {
     pub fn new(bucket: BucketId) -> Self {
         let first = Token(0);
         let last = Token(u128::MAX);
-        Self { bucket, first, last, seek: None, limit: KEYS_PAGE_MAX, r: None, prefix: Vec::new() }
+        Self { bucket, first, last, retired: None, limit: KEYS_PAGE_MAX, r: None, prefix: Vec::new() }
     }
 
     /// Restricts the range to one partition.
@@ -48,13 +46,12 @@ impl Scan {
     #[must_use]
     pub fn after(self, key: Option<Key>) -> Self {
         let next = key.as_ref().map_or(0, |key| Token::of(self.bucket, key).0.saturating_add(1));
-        Self { first: self.first.max(Token(next)), seek: key, ..self }
+        Self { first: self.first.max(Token(next)), ..self }
     }
 
     /// The request for the page after this one; `None` at the end of the range.
     pub fn following(&self, page: &ScanPage) -> Option<Self> {
-        let seek = page.keys.last().or(self.seek.as_ref()).cloned();
-        Some(Self { first: page.next?, seek, prefix: self.prefix.clone(), ..*self })
+        Some(Self { first: page.next?, ..self.clone() })
     }
 }
 
@@ -93,12 +90,9 @@ pub struct RecordScan {
     pub r: Option<u8>,
     /// Whether at least a majority must answer, whatever R is. Unlike a number, this stays true when the replication factor changes.
     pub majority: bool,
-    /// Only keys in these ascending, inclusive ranges of Merkle leaves; empty means all. A cluster before protocol 4 returns the
-    /// other keys too.
-    #[serde(with = "InfoSince::<4>")]
+    /// Only keys in these ascending, inclusive ranges of Merkle leaves; empty means all.
     pub leaves: Vec<(u32, u32)>,
     /// Whether a request for digests also wants those of the Merkle leaves.
-    #[serde(with = "InfoSince::<4>")]
     pub wants_leaf_digests: bool,
 }
 
@@ -206,7 +200,6 @@ pub struct DigestPage {
     /// The first token of the next page; `None` at the end of the range.
     pub next: Option<Token>,
     /// In ring order, if they were requested. They may leave gaps.
-    #[serde(with = "InfoSince::<4>")]
     pub leaves: Vec<LeafDigests>,
 }
 

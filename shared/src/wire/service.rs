@@ -77,7 +77,7 @@ pub struct ServiceReport {
 }
 
 impl ServiceReport {
-    /// The best estimate for a node before protocol 7, from its telemetry.
+    /// The best estimate from telemetry, for old recordings.
     pub fn of_samples<'a>(samples: impl IntoIterator<Item = &'a Sample>) -> Self {
         let mut report = Self::default();
         for sample in samples {

@@ -4,7 +4,6 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::clients::ClientId;
-use super::protocol::InfoSince;
 use crate::id::{Name, NodeId};
 
 /// What a coordinator waited for, along the path that completed the quorum.
@@ -20,7 +19,6 @@ pub struct Timing {
     /// The node that the request was forwarded to, if it was.
     pub forwarded_to: Option<NodeId>,
     /// The rows and digests that replicas sent for a scan, or an update's share of its collection's entries.
-    #[serde(default, with = "InfoSince::<5>")]
     pub merged_items: u32,
 }
 

@@ -1,6 +1,6 @@
 //! Typed keys: counters, sets and maps, and how a read returns them.
 //!
-//! [`Got`] is released and cannot grow. So a read returns the merged state of a typed key as one synthetic sibling, whose
+//! A read returns, in its [`Got`], the merged state of a typed key as one synthetic sibling, whose
 //! dot names the type. A counter's value is its decimal sum, which every client can read. A collection's value is
 //! encoded, and only goes to requests that set [`Options::reads_collections`](super::rpc::Options::reads_collections).
 //! [`Contents::of`](super::update::Contents::of) decodes either.

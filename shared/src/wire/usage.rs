@@ -5,7 +5,7 @@ use std::ops::{AddAssign, SubAssign};
 
 use serde::{Deserialize, Serialize};
 
-use crate::compat::settings::BucketOptions;
+use super::options::BucketOptions;
 use crate::id::{BucketId, Name};
 use crate::key::Key;
 use crate::token::PartitionId;

@@ -29,5 +29,12 @@ pub(super) fn change(node: NodeId, line: &AuditLine) -> Option<AuditedChange> {
     complete_audit_event(&mut event);
     let action = event.request.and_then(Action::of);
     let is_change = event.kind == AuditKind::Note || event.outcome.as_deref() == Some("done");
-    is_change.then_some(AuditedChange { node, at_ms, who: event.who, what: event.what, action, peer: event.peer })
+    is_change.then_some(AuditedChange {
+        node,
+        at_ms,
+        who: event.who,
+        what: event.what,
+        action,
+        peer: event.peer,
+    })
 }

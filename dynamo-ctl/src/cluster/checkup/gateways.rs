@@ -39,7 +39,9 @@ pub(super) async fn probe_all(
         let is_closed =
             first.iter().all(|result| matches!(result, Err((ProbeStep::Name | ProbeStep::Connection, _))));
         let confirmed = targets.iter().zip(first).map(async |((node, before, target), mut result)| {
-            if !is_closed && result.as_ref().is_err_and(|(step, _)| !matches!(step, ProbeStep::Certificate(_))) {
+            if !is_closed
+                && result.as_ref().is_err_and(|(step, _)| !matches!(step, ProbeStep::Certificate(_)))
+            {
                 result = probe(target, &trust, within, within).await;
                 // The node may have begun to stop since the survey.
                 let now: NodeReport = members.observer().fetch(node.address, &Query::Status).await.ok()?;

@@ -94,7 +94,8 @@ fn describe(error: &rustls::Error, host: &str, chain: &[rustls::pki_types::Certi
         let text = format!("the certificate is not valid for name {host}: it lists {hosts}");
         return (ProbeStep::Certificate(CertificateFault::Name), text);
     }
-    let is_unknown_issuer = matches!(error, rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer));
+    let is_unknown_issuer =
+        matches!(error, rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer));
     let (fault, text) = match chain {
         [leaf] if is_unknown_issuer && leaf.windows(CA_ISSUERS.len()).any(|bytes| bytes == CA_ISSUERS) => {
             let text = "it sends no intermediate certificate, and this host does not know the issuer";

@@ -1,8 +1,8 @@
 //! Converts between the settings of a cluster and their stored form, which is the same in the manifests of all releases.
 
-use dynamo_types::compat::settings::BucketOptions;
 use dynamo_types::level::Durability;
 use dynamo_types::map::Bucket;
+use dynamo_types::wire::options::BucketOptions;
 use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 use dynamo_types::wire::types::CollectionLimits;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

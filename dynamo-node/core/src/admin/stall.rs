@@ -69,7 +69,8 @@ impl Stalls {
         if state.limits.is_paused && has_majority(view) {
             return Some("transfers are paused; run `dynamo-ctl transfer resume` to continue".to_owned());
         }
-        let reported = self.current(now).map(|(&node, report)| format!("{}: {}", state.name_of(node), report.reason));
+        let reported =
+            self.current(now).map(|(&node, report)| format!("{}: {}", state.name_of(node), report.reason));
         let down = down_members(view);
         let why = match (need_for(view, transition, &down), reported) {
             (Some(need), Some(reported)) => format!("{need} ({reported})"),
@@ -100,7 +101,8 @@ impl Stalls {
             nodes.insert(node);
             nodes.extend(&report.stalled_on);
         }
-        let outdated = view.members.programs.iter().filter(|(_, program)| program.speaks < view.state().protocol);
+        let outdated =
+            view.members.programs.iter().filter(|(_, program)| program.speaks < view.state().protocol);
         nodes.extend(outdated.map(|(&node, _)| node));
         nodes.into_iter().collect()
     }

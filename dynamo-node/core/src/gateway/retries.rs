@@ -96,9 +96,7 @@ impl Retries {
             Failure::Busy { .. } if left_ms < FINISH_MS => false,
             // A write that may have begun should finish.
             Failure::Busy { cause, .. }
-                if !self.is_pipelined
-                    && self.unknown.is_none()
-                    && cause != Some(BusyCause::Memory) =>
+                if !self.is_pipelined && self.unknown.is_none() && cause != Some(BusyCause::Memory) =>
             {
                 self.pauses < 3 && left_ms + BUSY_RETRY_MS > self.request.timeout_ms.into()
             }

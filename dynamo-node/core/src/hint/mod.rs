@@ -185,7 +185,11 @@ impl Hints {
 
     /// Explains why this node cannot finish leaving: too few nodes can take its hints. `None` while any of
     /// them may still be handed off.
-    pub(crate) fn held_up(&self, view: View<'_>, generation: HintGeneration) -> Option<(String, Vec<NodeId>)> {
+    pub(crate) fn held_up(
+        &self,
+        view: View<'_>,
+        generation: HintGeneration,
+    ) -> Option<(String, Vec<NodeId>)> {
         let count = self.count(generation)?;
         if count == 0 || count != self.owners.values().map(|hints| hints.undeliverable).sum() {
             return None;
@@ -194,7 +198,8 @@ impl Hints {
         let owners: Vec<NodeId> = owners.map(|(&owner, _)| owner).collect();
         let names: Vec<String> = owners.iter().map(|&owner| view.state().name_of(owner)).collect();
         let names = names.join(", ");
-        let reason = format!("it holds {count} hints for {names}, and too few other nodes are reachable to take them");
+        let reason =
+            format!("it holds {count} hints for {names}, and too few other nodes are reachable to take them");
         Some((reason, owners))
     }
 

@@ -5,15 +5,20 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_types::compat::settings::{BucketOptions, Tuning};
 use dynamo_types::id::BucketId;
 use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::options::BucketOptions;
 use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 use dynamo_types::wire::types::CollectionLimits;
+use serde::{Deserialize, Serialize};
 
 use super::ClusterState;
 
-pub(super) type ClusterAdditions = Tuning;
+/// The cluster-wide settings that protocol 3 added.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tuning {
+    background: BackgroundSettings,
+}
 
 /// Has no entry for a bucket with the defaults, so that older protocols can encode the metadata.
 pub(super) type BucketAdditions = BTreeMap<BucketId, BucketOptions>;

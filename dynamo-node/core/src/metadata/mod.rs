@@ -41,7 +41,7 @@ use crate::ring::Ring;
 use crate::ring::phase::Placed;
 use crate::ring::placement::Candidate;
 use crate::version::context::Secret;
-use migration::{BucketAdditions, ClusterAdditions};
+use migration::{BucketAdditions, Tuning};
 use replication::Replication;
 use transition::{Moving, Transition};
 
@@ -146,7 +146,7 @@ pub struct ClusterState {
     pub access_tokens: BTreeMap<SecretHash, AccessToken>,
     /// Use [`Self::background`].
     #[serde(with = "DemandSince::<3>")]
-    pub tuning: ClusterAdditions,
+    pub tuning: Tuning,
     /// Use [`Self::bucket_config`] and [`Self::set_bucket`].
     #[serde(with = "DemandSince::<3>")]
     pub bucket_options: BucketAdditions,
@@ -245,7 +245,7 @@ impl From<InitialState> for ClusterState {
             buckets: first.buckets,
             revoked: BTreeMap::new(),
             access_tokens: BTreeMap::new(),
-            tuning: ClusterAdditions::default(),
+            tuning: Tuning::default(),
             bucket_options: BTreeMap::new(),
             token_options: BTreeMap::new(),
             replication: Replication::default(),

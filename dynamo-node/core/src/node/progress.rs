@@ -42,7 +42,8 @@ pub(super) fn progress(
     let remaining = hints.count(writes.hint_generation).map_or(1, |count| count + running());
     let is_draining =
         view.members.departure.stage() != Departure::Drained && view.state().is_departing(view.members.me);
-    let mut progress = transfers.progress(view, remaining.max((writes.is_deleting_hint || is_draining).into()));
+    let mut progress =
+        transfers.progress(view, remaining.max((writes.is_deleting_hint || is_draining).into()));
     progress.copies = progress.copies.max(progress.copies_waiting + u32::from(writes.is_deleting_copy));
     if progress.stalled.is_none()
         && let Some((reason, owners)) = hints.held_up(view, writes.hint_generation)

@@ -73,10 +73,7 @@ pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
 }
 
 fn operations(state: &ClusterState, stalled: Option<String>) -> Vec<Operation> {
-    let running = state.transition.as_ref().map(|transition| Operation {
-        stalled,
-        ..transition.describe()
-    });
+    let running = state.transition.as_ref().map(|transition| Operation { stalled, ..transition.describe() });
     // Nobody waits for the dismissed joiners that an ended one remembers.
     let ended = state.operations.iter().map(|ended| Operation { dropping: Vec::new(), ..ended.clone() });
     running.into_iter().chain(ended).collect()

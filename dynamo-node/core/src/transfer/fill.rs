@@ -158,7 +158,8 @@ impl Fill {
             return None;
         }
         let stage = self.filling_from(view, &lacking);
-        self.stalled_on = lacking.iter().copied().filter(|source| self.unreadable.contains_key(source)).collect();
+        self.stalled_on =
+            lacking.iter().copied().filter(|source| self.unreadable.contains_key(source)).collect();
         let request = |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch: placed.epoch };
         if let Some(source) = lacking.iter().copied().find(|&source| is_running(request(source))) {
             self.source = Some(source);

@@ -275,7 +275,9 @@ impl Transfers {
         };
         let whole = self.fills.iter().filter(|(_, fill)| fill.is_whole);
         let stalled = self.fills.iter().find_map(|(partition, fill)| match &fill.stage {
-            TransferStage::Stalled { reason } => Some((format!("partition {partition}: {reason}"), fill.stalled_on.clone())),
+            TransferStage::Stalled { reason } => {
+                Some((format!("partition {partition}: {reason}"), fill.stalled_on.clone()))
+            }
             _ => None,
         });
         let (stalled, stalled_on) = stalled.unzip();

@@ -108,8 +108,8 @@ proptest! {
         let _ = wire::decode::<Response>("response", &bytes);
         let _ = wire::decode::<Query>("query", &bytes);
         let _ = wire::decode::<Command>("command", &bytes);
-        let _ = dynamo_types::compat::decode_query(wire::Protocol::NEWEST, &bytes);
-        let _ = dynamo_types::compat::decode_command(wire::Protocol::NEWEST, &bytes);
+        let _ = wire::envelope::decode_query(wire::Protocol::NEWEST, &bytes);
+        let _ = wire::envelope::decode_command(wire::Protocol::NEWEST, &bytes);
         let _ = wire::decode::<Record>("record", &bytes);
         let _ = wire::decode::<ClusterMetadata>("state", &bytes);
     }

@@ -33,7 +33,6 @@ fn list(fixture: &mut Fixture, node: u64, r: Option<u8>) -> Result<Keys, Failure
     while let Some(mut scan) = next {
         scan.r = r;
         scan.limit = 3;
-        scan.seek = None;
         let Answer::Scanned(page) = fixture.ask_within(4_000, node, None, Verb::Scan(scan.clone()))? else {
             panic!("no page")
         };

@@ -255,6 +255,9 @@ impl<'de> Deserializer<'de> for &mut Generator {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, TraceError> {
+        if variants.is_empty() {
+            return Err(de::Error::custom("a retired variant"));
+        }
         let number = self.below(variants.len() as u64);
         self.visited.insert(format!("{name}/{} {number}", variants.len()));
         visitor.visit_enum(Chosen { generator: self, number })

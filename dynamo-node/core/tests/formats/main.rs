@@ -1,12 +1,12 @@
 //! Checks that wire and storage formats stay compatible across releases.
 //!
-//! Each released protocol has two frozen files: its schemas (`protocol-1.txt`), and samples that cover every
-//! variant (`protocol-1.samples`). `dynamo_types::wire::protocol` explains how to extend a message.
+//! Each released protocol has two frozen files: its schemas (`protocol-7.txt`), and samples that cover every
+//! variant (`protocol-7.samples`). Those of protocols that no connection speaks have only what is stored.
+//! `dynamo_types::wire::protocol` explains how to extend a message.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
 mod any;
-mod conversions;
 mod schema;
 
 use std::collections::BTreeSet;
@@ -18,10 +18,9 @@ use dynamo_core::durable::PersistentState;
 use dynamo_core::interface::message::Envelope;
 use dynamo_core::record::{Garbage, Record};
 use dynamo_core::store::QuarantineEntry;
-use dynamo_types::wire::admin::{Admin, AdminResult};
+use dynamo_types::wire::admin::AdminResult;
 use dynamo_types::wire::conflict::ConflictNote;
 use dynamo_types::wire::control::{Command, Query, QueryResult};
-use dynamo_types::wire::look::{Look, LookResult};
 use dynamo_types::wire::protocol::{Protocol, decode_from, decode_plain, encode_for, encode_plain, speaking};
 use dynamo_types::wire::rpc::{Request, Response};
 use dynamo_types::wire::telemetry::Sample;
@@ -42,18 +41,15 @@ trait Visit {
 }
 
 fn visit_all(visit: &mut impl Visit) {
-    visit.visit::<Request>("client-request");
-    visit.visit::<Response>("client-answer");
-    visit.visit::<Look>("look-request");
-    visit.visit::<LookResult>("look-answer");
-    visit.visit::<Admin>("admin-request");
-    visit.visit::<AdminResult>("admin-answer");
-    if visit.protocol().number() >= 3 {
+    if visit.protocol() >= Protocol::OLDEST_LIVE {
+        visit.visit::<Request>("client-request");
+        visit.visit::<Response>("client-answer");
+        visit.visit::<AdminResult>("admin-answer");
         visit.visit::<Query>("query-request");
         visit.visit::<QueryResult>("query-answer");
         visit.visit::<Command>("command-request");
+        visit.visit::<Envelope>("peer-message");
     }
-    visit.visit::<Envelope>("peer-message");
     visit.visit::<PersistentState>("stored-notes");
     visit.visit::<Record>("stored-record");
     visit.visit::<QuarantineEntry>("stored-quarantine");
@@ -181,15 +177,20 @@ impl Visit for RoundTrip<'_> {
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str) {
         let of_this = |line: &&str| line.split_once(' ').is_some_and(|(of, _)| of == what);
         let mut count = 0;
+        let mut unreadable = Vec::new();
         for line in self.samples.lines().filter(of_this) {
             let digits = line.split_once(' ').unwrap().1;
             let byte = |at: usize| u8::from_str_radix(&digits[at..at + 2], 16).unwrap();
             let bytes: Vec<u8> = (0..digits.len()).step_by(2).map(byte).collect();
-            let read: T =
-                decode_from(self.protocol, what, &bytes).unwrap_or_else(|error| panic!("{error}: {line}"));
-            assert_eq!(encode_for(self.protocol, &read).as_deref(), Ok(&bytes[..]), "{read:?}");
+            match decode_from::<T>(self.protocol, what, &bytes) {
+                Ok(read) => {
+                    assert_eq!(encode_for(self.protocol, &read).as_deref(), Ok(&bytes[..]), "{read:?}")
+                }
+                Err(error) => unreadable.push(format!("{error}: {line}")),
+            }
             count += 1;
         }
+        assert!(unreadable.is_empty(), "{unreadable:#?}");
         assert!(count > 0, "there are samples of {what}");
     }
 }
@@ -206,12 +207,13 @@ fn recorded_samples_round_trip() {
     }
 }
 
+/// `dynamo-top` has the samples of the encoding before protocol 3.
 #[test]
-fn the_released_request_and_response_types_still_read_protocol_2() {
-    let protocol = Protocol::numbered(2);
-    let mut reading = RoundTrip { protocol, samples: &recorded(protocol, "samples", String::new) };
-    reading.visit::<dynamo_types::wire::client::Request>("client-request");
-    reading.visit::<dynamo_types::wire::client::Response>("client-answer");
+fn the_reports_in_old_recordings_round_trip() {
+    for protocol in (3..Protocol::OLDEST_LIVE.number()).map(Protocol::numbered) {
+        let samples = recorded(protocol, "samples", String::new);
+        RoundTrip { protocol, samples: &samples }.visit::<QueryResult>("query-answer");
+    }
 }
 
 /// Round-trips arbitrary values in every protocol, then decodes truncated and corrupted copies.

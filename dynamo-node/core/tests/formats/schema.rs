@@ -38,6 +38,8 @@ pub(crate) struct Schemas {
     variants: BTreeMap<String, usize>,
     /// For each type, the indices of the fields and variants that this protocol lacks.
     newer: BTreeMap<String, BTreeSet<usize>>,
+    /// The enum and index of each retired variant.
+    retired: BTreeSet<(String, usize)>,
 }
 
 impl Schemas {
@@ -88,7 +90,8 @@ impl Schemas {
                     parts.iter().any(|part| self.has_unvisited(part, &mut BTreeSet::from([name.to_owned()])))
                 })
         };
-        (0..count).find(has_unvisited).unwrap_or(0)
+        let is_live = |&variant: &usize| !self.retired.contains(&(name.to_owned(), variant));
+        (0..count).find(has_unvisited).or_else(|| (0..count).find(is_live)).unwrap_or(0)
     }
 
     /// Records the fields that this protocol lacks, and returns the others.
@@ -146,7 +149,10 @@ impl fmt::Display for Schemas {
 /// The prefix of the error for a variant that this protocol lacks.
 const NEWER: &str = "a message of protocol";
 
-/// The error that replaces it once the variant is recorded.
+/// The error for the payload of a retired variant.
+const RETIRED: &str = "an enum without variants";
+
+/// The error that replaces either once the variant is recorded.
 const SKIPPED: &str = "a variant that the protocol does not have was passed over";
 
 #[derive(Debug)]
@@ -362,6 +368,9 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, TraceError> {
+        if variants.is_empty() {
+            return Err(TraceError(RETIRED.to_owned()));
+        }
         // `Result` is generic, so its name includes its location.
         let place = if name == "Result" { self.place } else { String::new() };
         let name = format!("{name}/{}{place}", variants.len());
@@ -374,6 +383,14 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
             && reason.starts_with(NEWER)
         {
             chosen.schemas.newer.entry(chosen.name.clone()).or_default().insert(number);
+            return Err(TraceError(SKIPPED.to_owned()));
+        }
+        if let Err(TraceError(reason)) = &value
+            && reason == RETIRED
+        {
+            let visited = chosen.schemas.enums.entry(chosen.name.clone()).or_default();
+            visited.insert(number, (variants[number], Vec::new()));
+            chosen.schemas.retired.insert((chosen.name, number));
             return Err(TraceError(SKIPPED.to_owned()));
         }
         if let (Ok(_), Some(&variant)) = (&value, variants.get(number)) {

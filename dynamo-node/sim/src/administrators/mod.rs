@@ -247,7 +247,9 @@ impl Administrators {
                         world.upgrade_next();
                     }
                     world.coverage.count(match failure {
-                        Failure::Conflict { .. } | Failure::NotStaged { is_conflict: true, .. } => "change lost to another",
+                        Failure::Conflict { .. } | Failure::NotStaged { is_conflict: true, .. } => {
+                            "change lost to another"
+                        }
                         Failure::Blocked { .. } => "plan blocked",
                         _ => "change refused",
                     });

@@ -67,7 +67,7 @@ pub(crate) fn replying(mutant: Option<Mutant>, reply: &mut Reply) {
         (Mutant::UnknownSaidToBeRefused, &mut Err(Failure::OutcomeUnknown { needed, reached })) => {
             response.result = Err(Failure::QuorumNotMet { needed, reached, uncompared: 0 });
         }
-        (Mutant::ListsTooFewKeys, Ok(Answer::Keys(page))) => _ = page.keys.pop(),
+        (Mutant::ListsTooFewKeys, Ok(Answer::Scanned(page))) => _ = page.keys.pop(),
         _ => {}
     }
 }

@@ -153,9 +153,6 @@ impl Backend {
         let mut published = self.server.metadata.subscribe();
         let version = Some(response.state_version);
         let current = published.wait_for(|known| known.as_ref().map(|known| known.state.version) >= version);
-        timeout(TIMEOUT, current)
-            .await
-            .map(drop)
-            .map_err(|_| self.busy(BusyCause::Metadata))
+        timeout(TIMEOUT, current).await.map(drop).map_err(|_| self.busy(BusyCause::Metadata))
     }
 }

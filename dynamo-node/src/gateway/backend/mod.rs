@@ -210,10 +210,7 @@ impl Backend {
             let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
             Ok(got)
         };
-        self.memory
-            .read(attempt)
-            .await
-            .ok_or_else(|| self.busy(BusyCause::GatewayMemory))?
+        self.memory.read(attempt).await.ok_or_else(|| self.busy(BusyCause::GatewayMemory))?
     }
 
     pub(super) async fn put(&self, put: Put) -> Result<Written, Failure> {

@@ -172,11 +172,7 @@ impl Database {
     pub(super) async fn fetch_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let began = Instant::now();
         let got = self.fetch(key).await?;
-        if began.elapsed() > 4 * TIMEOUT {
-            Err(self.backend.busy(BusyCause::Command))
-        } else {
-            Ok(got)
-        }
+        if began.elapsed() > 4 * TIMEOUT { Err(self.backend.busy(BusyCause::Command)) } else { Ok(got) }
     }
 
     /// Runs a command as a plain write. `is_shown`: the reply contains the value that was read.

@@ -46,8 +46,6 @@ impl Operation {
             },
             Verb::Update(update) => ("update", Some(update.bucket), Some(&update.key), update.value_bytes()),
             Verb::Scan(scan) => ("scan", Some(scan.bucket), None, 0),
-            Verb::Keys(keys) => ("scan", Some(keys.bucket), None, 0),
-            Verb::Listing(listing) => ("scan", Some(listing.bucket), None, 0),
             Verb::Records(_) | Verb::Digests(_) => ("scan", None, None, 0),
             _ => return None,
         };

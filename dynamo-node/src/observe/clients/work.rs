@@ -39,13 +39,7 @@ pub(super) fn of_operation(result: Result<&Answer, ErrorCode>, value_bytes: usiz
             Some(Contents::Collection(collection, _)) => READ_US + collection.len() as u64 * ITEM_US,
             _ => READ_US,
         },
-        Ok(
-            Answer::Scanned(_)
-            | Answer::Keys(_)
-            | Answer::Listed(_)
-            | Answer::Records(_)
-            | Answer::Digests(_),
-        ) => PAGE_US,
+        Ok(Answer::Scanned(_) | Answer::Records(_) | Answer::Digests(_)) => PAGE_US,
         Ok(_) | Err(ErrorCode::QuorumNotMet | ErrorCode::DeadlinePassed) => READ_US,
         Err(_) => 0,
     };

@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_core::metadata::ClusterState;
-use dynamo_types::compat::encode_query;
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::control::{FromReport, Query, QueryResult};
+use dynamo_types::wire::envelope::encode_query;
 use dynamo_types::wire::protocol::decode_from;
 use dynamo_types::wire::usage::{BucketUsage, PartitionUsage, Usage, UsageReport};
 use futures_util::future::join_all;

@@ -263,35 +263,3 @@ fn conditional_writes_appear_only_while_there_are_any() {
     assert!(screen.contains("50.0% queued  0.10 retries/request  25.0% condition not met"), "{screen}");
     assert!(!press(&mut app, "<").contains("Conditional"));
 }
-
-#[test]
-fn a_recording_of_release_0_3_joins_the_status_with_its_measurements() {
-    use base64::prelude::{BASE64_STANDARD, Engine};
-    use dynamo_types::wire::control::Tuning;
-    use dynamo_types::wire::look::Seen;
-    use dynamo_types::wire::protocol::encode_for;
-
-    let mut app = fixture::until(20);
-    let protocol = Protocol::numbered(3);
-    let at_ms = START_MS + 20_060;
-    let node = with(|node: &mut NodeReport| {
-        node.whoami.node = NodeId(1);
-        node.whoami.state_version = Some(7);
-        node.wall_ms = at_ms;
-        node.whoami.program = "0.3.0".into();
-        node.descriptors_open = Some(4_090);
-        node.descriptors_limit = Some(4_096);
-    });
-    let seen = encode_for(protocol, &Seen::Status(Box::new(node.clone().into())));
-    let reports =
-        encode_for(protocol, &vec![Report::Node(Box::new(node)), Report::Tuning(Tuning::default())]);
-    for (field, bytes) in [("reports", reports), ("seen", seen)] {
-        let line = serde_json::json!({ "at_ms": at_ms, "from": address(1), field: BASE64_STANDARD.encode(bytes.unwrap()) });
-        app.update(Event::Response(recording::read(protocol, &line.to_string()).unwrap()));
-    }
-    press(&mut app, "3j\n");
-    let now = model(&app);
-    assert_eq!(now.nodes.rows[0].program.as_deref(), Some("0.3.0"));
-    assert_eq!(now.node_detail.unwrap()[0].descriptors_open, Some(4_090));
-    assert!(now.findings.iter().any(|finding| finding.text.contains("descriptors")), "{:?}", now.findings);
-}

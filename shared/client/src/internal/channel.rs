@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_transport::{Connection, Credentials, Pool};
-use dynamo_types::compat;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::admin::Done;
 use dynamo_types::wire::control::{Command, FromReport, Query};
+use dynamo_types::wire::envelope::{encode_command, encode_query};
 use dynamo_types::wire::protocol::{TooOld, decode_from};
 use dynamo_types::wire::{Plane, Protocol};
 use serde::de::DeserializeOwned;
@@ -121,12 +121,12 @@ impl Channel {
 
     pub async fn query<T: FromReport>(&self, address: SocketAddr, query: &Query) -> Result<T, ChannelError> {
         let call = self.connect(address).await?;
-        let report = call.send(|protocol| compat::encode_query(protocol, query)).await?;
+        let report = call.send(|protocol| encode_query(protocol, query)).await?;
         T::from_report(report).ok_or_else(|| ChannelError::mismatched_response(address))
     }
 
     pub async fn command(&self, address: SocketAddr, command: &Command) -> Result<Done, ChannelError> {
-        self.connect(address).await?.send(|protocol| compat::encode_command(protocol, command)).await
+        self.connect(address).await?.send(|protocol| encode_command(protocol, command)).await
     }
 
     async fn connect(&self, address: SocketAddr) -> Result<Call, ChannelError> {

@@ -14,11 +14,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use dynamo_types::context::Context;
 use dynamo_types::token::Token;
-use dynamo_types::wire::admin::{Admin, AdminResult};
+use dynamo_types::wire::admin::AdminResult;
 use dynamo_types::wire::conflict::ConflictNote;
 use dynamo_types::wire::control::{Command, Query, QueryResult};
 use dynamo_types::wire::frame::{self, FrameDecoder, Kind};
-use dynamo_types::wire::look::{Look, LookResult};
 use dynamo_types::wire::protocol::{Protocol, decode_first, decode_from, encode_for};
 use dynamo_types::wire::rpc::{Request, Response};
 use dynamo_types::wire::telemetry::Sample;
@@ -32,9 +31,6 @@ const CHECKS: &[(&str, Check)] = &[
     ("frames", frames),
     ("client-request", message::<Request>),
     ("client-answer", message::<Response>),
-    ("look-request", message::<Look>),
-    ("look-answer", message::<LookResult>),
-    ("admin-request", message::<Admin>),
     ("admin-answer", message::<AdminResult>),
     ("query-request", message::<Query>),
     ("query-answer", message::<QueryResult>),

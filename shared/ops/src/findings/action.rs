@@ -113,7 +113,9 @@ impl Action {
             Self::DropHints { owner, accepts_loss: true } => {
                 format!("drop hints for node {owner}, accepting data loss")
             }
-            Self::DropHints { owner, .. } => format!("drop hints for node {owner} that other replicas confirm"),
+            Self::DropHints { owner, .. } => {
+                format!("drop hints for node {owner} that other replicas confirm")
+            }
             Self::DropQuarantined { keys } => {
                 let keys = keys.iter().map(|Quarantined { bucket, key }| format!("{key} in bucket {bucket}"));
                 format!("drop quarantined records: {}", list(keys))
@@ -124,7 +126,10 @@ impl Action {
             Self::RevokeToken { name } => format!("revoke access token {name}"),
             Self::SetCluster { before, after } => {
                 let changed = after.iter().filter(|&(name, value)| before.get(name) != Some(value));
-                format!("change cluster settings: {}", list(changed.map(|(name, value)| format!("{name} {value}"))))
+                format!(
+                    "change cluster settings: {}",
+                    list(changed.map(|(name, value)| format!("{name} {value}")))
+                )
             }
             Self::SetBucket { name, expects: Expects::Present | Expects::Either, settings } => {
                 let colon = if settings.is_empty() { "" } else { ": " };
@@ -161,7 +166,8 @@ mod tests {
         assert_eq!(harm(json!({ "cancel": { "operation": "00cd" } })).unwrap(), "cancel operation");
         let set = json!({ "set_cluster": { "before": { "r": 1, "w": 2 }, "version": 9, "after": { "r": 2, "w": 2 } } });
         assert_eq!(harm(set).unwrap(), "change cluster settings: r 2");
-        let bucket = |expects| json!({ "set_bucket": { "name": "a", "expects": expects, "settings": { "r": null } } });
+        let bucket =
+            |expects| json!({ "set_bucket": { "name": "a", "expects": expects, "settings": { "r": null } } });
         assert_eq!(harm(bucket("either")).unwrap(), "change bucket a: r reset to default");
         assert_eq!(harm(bucket("absent")), None);
         assert_eq!(harm(json!({ "pause": { "pause": false } })), None);

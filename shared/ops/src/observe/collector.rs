@@ -13,7 +13,6 @@ use dynamo_types::wire::service::WINDOW_SECONDS;
 use dynamo_types::wire::usage::UsageReport;
 use dynamo_types::wire::vitals::CertificateSummary;
 
-use super::compat::background_settings;
 use super::source::{Dated, Source};
 use crate::findings::snapshot::Offset;
 
@@ -56,10 +55,10 @@ impl Collector {
             }
             Report::Ring(new) => return update(&mut self.ring, new, |ring| ((), ring.ring_version)),
             Report::BucketUsage(usage) => self.usage = Some((at_ms, usage.clone())),
-            report => match background_settings(report) {
-                Some(settings) => self.objective_ms = Some(settings.latency_objective_ms.into()),
-                None => self.sources.entry(from).or_default().record(at_ms, report),
-            },
+            Report::Settings(config) => {
+                self.objective_ms = config.background.map(|settings| settings.latency_objective_ms.into());
+            }
+            report => self.sources.entry(from).or_default().record(at_ms, report),
         }
         true
     }

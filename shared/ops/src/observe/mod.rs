@@ -6,7 +6,6 @@
 
 mod clock;
 mod collector;
-mod compat;
 mod poller;
 mod reconcile;
 mod schedule;

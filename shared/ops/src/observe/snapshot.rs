@@ -8,7 +8,7 @@ use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::replication::ReplicationReport;
 
 use super::reconcile::{self, Reports};
-use super::{Collector, Source, compat};
+use super::{Collector, Source};
 use crate::findings::facts::{Background, CertificateFacts};
 use crate::findings::{ClusterSnapshot, Criteria, Diagnosis, Member, Viewpoint, abbreviate, absence};
 
@@ -126,9 +126,6 @@ impl Collector {
             let source = self.source(address);
             observed.clients = valid(now_ms, source.clients.as_ref()).map(|(_, clients)| clients.clone());
             observed.clock_offset = source.clock_offset;
-            if let Some((at_ms, measured)) = valid(now_ms, source.measurements.as_ref()) {
-                compat::add_measurements(&mut observed.report, *at_ms, measured);
-            }
         }
     }
 

@@ -50,7 +50,7 @@ pub struct Source {
     pub(super) clients: Dated<ClientsReport>,
     pub(super) replication: Dated<ReplicationReport>,
     /// Measurements that arrived without a status.
-    pub(super) measurements: Dated<NodeReport>,
+    measurements: Dated<NodeReport>,
     status: Dated<NodeReport>,
     repair: Dated<RepairStatus>,
     conditional: Dated<ConditionalReport>,

@@ -1,6 +1,4 @@
 //! The envelopes of the client plane. They grow by new variants and by new [`Options`].
-//!
-//! In protocols 1 and 2 they encode exactly like the released types of the same names in [`client`](super::client).
 
 mod batch;
 
@@ -11,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use crate::error::Failure;
 use crate::id::RequestId;
 use crate::map::{ClusterMap, ConflictPolicy};
-use crate::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
+use crate::wire::client::{Get, Got, Put, Written};
 use crate::wire::conditional::UpdateTrace;
 use crate::wire::conflict::Circumstances;
 use crate::wire::inspect::Inspection;
-use crate::wire::protocol::{InfoSince, MessageSince};
+use crate::wire::protocol::Never;
 use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
 use crate::wire::update::{Update, Updated};
@@ -35,10 +33,8 @@ pub struct Request {
     pub verb: Verb,
     /// Earlier puts that succeeded on this node at their only attempt
     /// ([`SentOnce`](crate::sent_once::SentOnce)).
-    #[serde(with = "InfoSince::<2>")]
     pub sent_once: Vec<RequestId>,
-    /// Request modifiers. Nodes before protocol 3 serve the request without them.
-    #[serde(with = "InfoSince::<3>")]
+    /// Request modifiers.
     pub options: Options,
 }
 
@@ -63,7 +59,6 @@ pub struct Options {
     /// The sender can decode [sets and maps](super::types). Otherwise a get of one is refused, and a scan returns only its key.
     pub reads_collections: bool,
     /// The sender has given up on a put's first coordinator, so the next one must not wait for that node again.
-    #[serde(default, with = "InfoSince::<5>")]
     pub has_failed_over: bool,
 }
 
@@ -103,9 +98,7 @@ pub struct Origin {
     pub wall_ms: u64,
     /// The conflict policy to write it under.
     pub policy: ConflictPolicy,
-    /// The conditions of the original write, which explain a conflict. If `None`, and on nodes before protocol 7, those of
-    /// this write are recorded.
-    #[serde(default, with = "InfoSince::<7>")]
+    /// The conditions of the original write, which explain a conflict. If `None`, those of this write are recorded.
     pub circumstances: Option<Circumstances>,
 }
 
@@ -124,8 +117,8 @@ pub enum Verb {
     Get(Get),
     /// Writes a value or a tombstone.
     Put(Put),
-    /// Lists a page of one partition's keys, in token order.
-    Keys(Keys),
+    /// Retired.
+    Retired2(Never),
     /// Fetches the [`ClusterMap`] if it is newer than the client's.
     Map {
         /// The version that the client has; 0 for none.
@@ -133,22 +126,22 @@ pub enum Verb {
     },
     /// Traces a get or a put.
     Trace(Traced),
-    /// Lists a page of the keys of several partitions.
-    Listing(#[serde(with = "MessageSince::<2>")] Listing),
+    /// Retired.
+    Retired5(Never),
     /// Lists a page of a token range from a quorum.
-    Scan(#[serde(with = "MessageSince::<3>")] Scan),
-    /// Reads a page of records from a quorum. Refused while a member speaks a protocol before 3.
-    Records(#[serde(with = "MessageSince::<3>")] RecordScan),
-    /// Fetches the digests of the partitions that [`Verb::Records`] would read. Refused in the same case.
-    Digests(#[serde(with = "MessageSince::<3>")] RecordScan),
+    Scan(Scan),
+    /// Reads a page of records from a quorum.
+    Records(RecordScan),
+    /// Fetches the digests of the partitions that [`Verb::Records`] would read.
+    Digests(RecordScan),
     /// Runs up to [`BATCH_ITEMS_MAX`] gets and puts concurrently.
-    Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchItem>),
+    Batch(Vec<BatchItem>),
     /// Reads and changes one key atomically (rules P17, P18). Send it again only after a failure that changed nothing, never after silence.
-    Update(#[serde(with = "MessageSince::<3>")] Update),
+    Update(Update),
     /// Traces an update.
-    TraceUpdate(#[serde(with = "MessageSince::<3>")] Update),
+    TraceUpdate(Update),
     /// Asks every reachable member what it stores for a key. The quorum of the [`Get`] is ignored.
-    Inspect(#[serde(with = "MessageSince::<3>")] Get),
+    Inspect(Get),
 }
 
 /// The response to a [`Request`].
@@ -162,22 +155,16 @@ pub struct Response {
     /// The outcome.
     pub result: Result<Answer, Failure>,
     /// If the node is overloaded, the delay before a retry, in milliseconds.
-    #[serde(with = "InfoSince::<2>")]
     pub retry_after_ms: Option<u64>,
     /// The cluster's time as the node estimates it, in Unix milliseconds.
-    #[serde(with = "InfoSince::<3>")]
     pub wall_ms: Option<u64>,
     /// The coordinator's latency breakdown. Sent only between nodes.
-    #[serde(with = "InfoSince::<3>")]
     pub timing: Option<super::slowlog::Timing>,
     /// The round-trip time from the node to its farthest peer in milliseconds, or 0 if that is below [`FAR_RTT_US`].
-    #[serde(with = "InfoSince::<3>")]
     pub farthest_rtt_ms: u32,
     /// Whether the error will outlast a prompt retry on this node.
-    #[serde(default, with = "InfoSince::<5>")]
     pub is_final: bool,
     /// Whether N, R and W apply within each zone, so that a client must stay in one.
-    #[serde(default, with = "InfoSince::<5>")]
     pub has_local_quorums: bool,
 }
 
@@ -209,29 +196,29 @@ pub enum Answer {
     Got(Got),
     /// The response to [`Verb::Put`].
     Written(Written),
-    /// The response to [`Verb::Keys`].
-    Keys(KeysPage),
+    /// Retired.
+    Retired2(Never),
     /// The response to [`Verb::Map`]: the newer map, or `None` if the client's is the newest.
     Map(Option<Arc<ClusterMap>>),
     /// The response to [`Verb::Trace`].
     Traced(Box<Trace>),
-    /// The response to [`Verb::Listing`].
-    Listed(#[serde(with = "MessageSince::<2>")] Listed),
+    /// Retired.
+    Retired5(Never),
     /// The response to a put with [`Stamping::At`]: a replica holds this higher stamp. Repeat the request
     /// with [`Stamping::Above`]. If that fails, the outcome is unknown.
-    Outranked(#[serde(with = "MessageSince::<3>")] Rank),
+    Outranked(Rank),
     /// The response to [`Verb::Scan`].
-    Scanned(#[serde(with = "MessageSince::<3>")] ScanPage),
+    Scanned(ScanPage),
     /// The response to [`Verb::Records`].
-    Records(#[serde(with = "MessageSince::<3>")] RecordPage),
+    Records(RecordPage),
     /// The response to [`Verb::Digests`].
-    Digests(#[serde(with = "MessageSince::<3>")] DigestPage),
+    Digests(DigestPage),
     /// The response to [`Verb::Batch`], in the order of its items.
-    Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchOutcome>),
+    Batch(Vec<BatchOutcome>),
     /// The response to [`Verb::Update`].
-    Updated(#[serde(with = "MessageSince::<3>")] Updated),
+    Updated(Updated),
     /// The response to [`Verb::TraceUpdate`].
-    UpdateTraced(#[serde(with = "MessageSince::<3>")] Box<UpdateTrace>),
+    UpdateTraced(Box<UpdateTrace>),
     /// The response to [`Verb::Inspect`].
-    Inspected(#[serde(with = "MessageSince::<3>")] Box<Inspection>),
+    Inspected(Box<Inspection>),
 }

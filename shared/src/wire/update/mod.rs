@@ -15,7 +15,6 @@ use crate::id::BucketId;
 use crate::key::{Key, Value};
 use crate::level::Durability;
 use crate::wire::client::{Got, Sibling};
-use crate::wire::protocol::InfoSince;
 use crate::wire::types::{Collection, DataType};
 pub use operation::{Expiry, Operation, SetCondition, TtlCondition};
 pub use output::{OperationError, Output};
@@ -44,17 +43,13 @@ pub struct Update {
     pub convergent: Option<Convergent>,
     /// Lets [plain writes](Operation::is_plain_write) be part of a convergent update. They are then atomic only while one
     /// node coordinates the key.
-    #[serde(with = "InfoSince::<4>")]
     pub allows_resets: bool,
     /// If an operation meets a limit of this store, none of them writes. See [`OperationError::is_limit`].
-    #[serde(with = "InfoSince::<4>")]
     pub aborts_at_limit: bool,
     /// A random number. An update that only [returns the contents](Self::returns_contents) then holds back the key's other
     /// writers briefly, until the next update with this number. That prevents starvation, but replaces no precondition.
-    #[serde(with = "InfoSince::<4>")]
     pub reservation: Option<u64>,
     /// With several sites, its preconditions need only hold in this one. They then serve a transaction that has no conditions.
-    #[serde(with = "InfoSince::<6>")]
     pub is_local: bool,
 }
 

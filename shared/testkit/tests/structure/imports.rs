@@ -23,7 +23,6 @@ const PROTOCOL_MODULES: [&str; 11] = [
 /// Pairs of an importing and an imported module.
 type Edges<'a> = BTreeSet<(&'a str, &'a str)>;
 
-/// `compat` is left out: it builds on the current modules, which re-export its types at their released paths.
 fn edges(modules: &[Module]) -> Edges<'_> {
     let (root, others) = modules.split_first().unwrap();
     let exports = root.code.split(';').filter_map(|item| Some(item.split_once("use ")?.1));
@@ -33,7 +32,7 @@ fn edges(modules: &[Module]) -> Edges<'_> {
     };
     let is_module = |name: &str| others.iter().any(|module| module.path == [name]);
     let mut edges = Edges::new();
-    for module in others.iter().filter(|module| !module.is_compat()) {
+    for module in others {
         let from = module.path.first().unwrap().as_str();
         let parent = "super::".repeat(module.path.len());
         for rest in module.code.split("crate::").skip(1).chain(module.code.split(&parent).skip(1)) {

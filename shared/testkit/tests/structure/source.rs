@@ -25,12 +25,6 @@ pub(crate) struct Module {
     pub(crate) code: String,
 }
 
-impl Module {
-    pub(crate) fn is_compat(&self) -> bool {
-        self.path.iter().any(|name| name == "compat")
-    }
-}
-
 pub(crate) fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }

@@ -65,9 +65,7 @@ pub(super) fn check(input: &PlannerInput<'_>, staged: &[Change], new: &[Change])
         .and_then(Draft::validated)
         .and_then(|draft| assigned_lists(input, &draft))
         .map_err(Rejection::not_staged)?;
-    new.iter()
-        .try_for_each(|change| check_liveness(input, change))
-        .map_err(Rejection::not_staged)
+    new.iter().try_for_each(|change| check_liveness(input, change)).map_err(Rejection::not_staged)
 }
 
 /// Joining and leaving nodes must not be down. Replaced and removed nodes must be.

@@ -42,4 +42,3 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings
         }));
     }
 }
-

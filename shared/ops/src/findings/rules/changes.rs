@@ -70,7 +70,8 @@ fn concerns(finding: &Diagnosis, change: &AuditedChange, node: &str) -> bool {
         return false;
     }
     let action = change.action.as_ref();
-    let mut subjects: Vec<String> = finding.what.split([' ', ',', ':', ';', '`']).map(str::to_owned).collect();
+    let mut subjects: Vec<String> =
+        finding.what.split([' ', ',', ':', ';', '`']).map(str::to_owned).collect();
     subjects.extend(finding.relations.bucket.iter().map(ToString::to_string));
     let is_subject = |name: &str| subjects.iter().any(|subject| subject == name);
     let is_local = change.who.is_none() || action.is_some_and(Action::is_local);
@@ -101,7 +102,9 @@ fn may_cause(action: &Action, check: Check) -> bool {
         Check::NoQuorum | Check::ShortQuorum | Check::NoOverlap | Check::Objective | Check::Failures => {
             matches!(action, Action::SetCluster { .. })
         }
-        Check::RejectedTokens | Check::CutOff => matches!(action, Action::Revoke { .. } | Action::RevokeToken { .. }),
+        Check::RejectedTokens | Check::CutOff => {
+            matches!(action, Action::Revoke { .. } | Action::RevokeToken { .. })
+        }
         _ => false,
     }
 }

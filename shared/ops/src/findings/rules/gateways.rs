@@ -158,11 +158,13 @@ mod tests {
     #[test]
     fn a_broken_chain_is_found_among_certificates_that_name_a_load_balancer() {
         let probes =
-            (1..).zip([CertificateFault::Name, CertificateFault::UnknownIssuer]).map(|(n, fault)| GatewayProbe {
-                node: NodeId(n),
-                port: Port::Http,
-                address: String::new(),
-                failure: Some((ProbeStep::Certificate(fault), String::new())),
+            (1..).zip([CertificateFault::Name, CertificateFault::UnknownIssuer]).map(|(n, fault)| {
+                GatewayProbe {
+                    node: NodeId(n),
+                    port: Port::Http,
+                    address: String::new(),
+                    failure: Some((ProbeStep::Certificate(fault), String::new())),
+                }
             });
         let found = healthy().diagnose_with(&Checkup { gateways: probes.collect(), ..Checkup::default() });
         assert_eq!((found[0].severity, found[0].node.as_deref()), (Severity::Warning, Some("node-2")));

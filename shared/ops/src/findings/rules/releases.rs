@@ -45,8 +45,9 @@ mod tests {
     #[test]
     fn partial_upgrade_names_the_old_nodes() {
         let mut snapshot = healthy();
-        snapshot.protocol = Protocol::FIRST;
-        snapshot.nodes[2].observed.as_mut().unwrap().program = Some(Program::first());
+        snapshot.protocol = Protocol::OLDEST_LIVE;
+        snapshot.nodes[2].observed.as_mut().unwrap().program =
+            Some(Program { version: "0.7.0".into(), speaks: Protocol::OLDEST_LIVE });
         let found = only(&snapshot, "upgrade");
         assert_eq!(found.what, "upgrade in progress: node-3 runs an older release");
         assert_eq!((found.evidence.len(), found.command.as_str()), (4, "upgrade show"));
@@ -55,7 +56,7 @@ mod tests {
     #[test]
     fn suggests_finishing_once_all_nodes_are_upgraded() {
         let mut snapshot = healthy();
-        snapshot.protocol = Protocol::FIRST;
+        snapshot.protocol = Protocol::OLDEST_LIVE;
         assert_eq!(only(&snapshot, "upgrade").command, "upgrade finish");
         snapshot.nodes[0].observed = Err("no answer".into());
         assert!(snapshot.diagnose().iter().all(|finding| finding.code != Check::Upgrade));

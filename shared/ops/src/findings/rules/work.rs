@@ -54,7 +54,11 @@ fn operation(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             Diagnosis::new(Severity::Warning, Check::Stalled, what, format!("op show {}", operation.id))
                 .with_evidence(why)
                 .involving(
-                    snapshot.nodes.iter().filter(|node| snapshot.stalled_on.contains(&node.node)).map(|node| &node.name),
+                    snapshot
+                        .nodes
+                        .iter()
+                        .filter(|node| snapshot.stalled_on.contains(&node.node))
+                        .map(|node| &node.name),
                 )
                 .since(stepped_ms(snapshot))
                 .with_evidence(done(operation)),
