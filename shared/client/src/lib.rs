@@ -140,7 +140,7 @@ mod update;
 
 pub use dynamo_transport::{Clock, Credentials, CredentialsError, Identity, NotAnIdentity, Role};
 pub use dynamo_types::context::{Context, NotAContext};
-pub use dynamo_types::error::{ErrorCode, Failure, Outcome};
+pub use dynamo_types::error::{BusyCause, ErrorCode, Failure, Outcome};
 pub use dynamo_types::id::{ClusterId, Name, NodeId, NotAName};
 pub use dynamo_types::key::{Key, KeyLength, Value};
 pub use dynamo_types::level::Durability;

@@ -1,11 +1,10 @@
 //! What a module can use while handling one input: the time, id generators and the effect queue.
 
-pub(crate) mod busy;
 pub(crate) mod pacing;
 
 use std::collections::VecDeque;
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::wire::rpc::{Answer, Response};
 use dynamo_types::wire::status::Counters;
@@ -269,5 +268,10 @@ impl Context<'_> {
     /// This node's name, for error messages.
     pub(crate) fn name(&self) -> String {
         self.me.name.to_string()
+    }
+
+    /// The failure of a request that this node is too busy for. Nothing was written.
+    pub(crate) fn busy(&self, cause: BusyCause) -> Failure {
+        Failure::busy(self.me.name.as_str(), cause)
     }
 }

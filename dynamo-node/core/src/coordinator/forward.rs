@@ -4,7 +4,7 @@
 //! forwarded one hop at most. Any owner may coordinate a plain get or put, so it goes to the nearest,
 //! unless the put takes turns with updates (rule P19).
 
-use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::error::{BusyCause, Failure, Outcome};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::client;
 use dynamo_types::wire::frame::Traffic;
@@ -19,7 +19,6 @@ use super::timing::timed;
 use super::update::runs_in_rounds;
 use super::{Event, Step};
 use crate::collections::small::NodeSet;
-use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::interface::message::{Body, Turn, transfer_ms};
@@ -258,7 +257,7 @@ impl Forward {
         if let Some(bytes) = self.value_bytes() {
             let is_full = |node: &mut NodeId| view.members.is_link_full(*node, Traffic::Values, bytes);
             while self.candidates.pop_if(is_full).is_some() {
-                self.last_failure.get_or_insert_with(|| Busy::Link.failure(cx));
+                self.last_failure.get_or_insert_with(|| cx.busy(BusyCause::Link));
             }
         }
         let Some(node) = self.candidates.pop() else {

@@ -42,14 +42,13 @@ mod update;
 
 use std::collections::BTreeSet;
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::wire::rpc::Response;
 use dynamo_types::wire::slowlog::Timing;
 
 use crate::collections::in_flight::InFlight;
-use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::interface::effect::{EffectsMark, Notice};
@@ -559,6 +558,6 @@ impl Coordinator {
     }
 }
 
-fn refuse(cx: &mut Context<'_>, view: View<'_>, caller: Caller, cause: Busy) {
-    cx.answer(caller, view.state().version, Err(cause.failure(cx)));
+fn refuse(cx: &mut Context<'_>, view: View<'_>, caller: Caller, cause: BusyCause) {
+    cx.answer(caller, view.state().version, Err(cx.busy(cause)));
 }

@@ -2,14 +2,13 @@
 //!
 //! A request is forwarded one hop at most, so only a client's request gets a route to another node.
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Request, Stamping, Verb};
 
 use super::deadline::is_late;
 use super::refusal::{Refusal, out_of_service};
 use super::{Coordinator, forward, order, sites, update};
-use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::interface::input::Intake;
 use crate::record::row::Row;
@@ -42,8 +41,8 @@ pub(super) enum Route {
 }
 
 impl Route {
-    fn busy(cx: &Context<'_>, cause: Busy) -> Self {
-        Self::Refuse(cause.failure(cx).into())
+    fn busy(cx: &Context<'_>, cause: BusyCause) -> Self {
+        Self::Refuse(cx.busy(cause).into())
     }
 }
 
@@ -81,10 +80,10 @@ impl Coordinator {
             return Route::FinishPlainPut(row);
         }
         if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
-            return Route::busy(cx, Busy::Requests);
+            return Route::busy(cx, BusyCause::Requests);
         }
         if is_late(request) {
-            return Route::busy(cx, Busy::Late);
+            return Route::busy(cx, BusyCause::Late);
         }
         let verb = &request.verb;
         if matches!(caller, Caller::Client(_))
@@ -100,7 +99,7 @@ impl Coordinator {
                 Route::Delegate(row, nodes)
             }
             Ok(Some(nodes)) => Route::Forward(nodes),
-            Ok(None) if update::needs_full_link(view, &row, verb) => Route::busy(cx, Busy::Link),
+            Ok(None) if update::needs_full_link(view, &row, verb) => Route::busy(cx, BusyCause::Link),
             Ok(None) => Route::QueueUpdate(row),
         }
     }
@@ -142,7 +141,7 @@ impl Coordinator {
         }
         // A client's request has passed this limit when it was admitted.
         if !is_client && self.overload.is_saturated(cx, verb) {
-            return Route::busy(cx, Busy::Requests);
+            return Route::busy(cx, BusyCause::Requests);
         }
         if let Verb::Map { known_version } = *verb
             && !request.options.confirms_metadata
@@ -161,11 +160,11 @@ impl Coordinator {
     }
 
     /// The memory limit that another such request would exceed.
-    fn exhausted(&self, cx: &Context<'_>, verb: &Verb) -> Option<Busy> {
+    fn exhausted(&self, cx: &Context<'_>, verb: &Verb) -> Option<BusyCause> {
         if matches!(verb, Verb::Put(_)) && cx.pending.is_backlogged(cx.config) {
-            return Some(Busy::Store);
+            return Some(BusyCause::Store);
         }
-        (self.operations.len() >= cx.config.shard_operations_max()).then_some(Busy::Requests)
+        (self.operations.len() >= cx.config.shard_operations_max()).then_some(BusyCause::Requests)
     }
 }
 
@@ -175,7 +174,7 @@ fn refusal_of(cx: &Context<'_>, view: View<'_>, caller: Caller, request: &Reques
     match caller {
         // A forwarded put may be too old to be recognised as a duplicate of one that was written.
         Caller::Node(..) if is_late_put => Some(Failure::OutcomeUnknown { needed: 1, reached: 0 }.into()),
-        _ if is_late_put => Some(Busy::Late.failure(cx).into()),
+        _ if is_late_put => Some(cx.busy(BusyCause::Late).into()),
         Caller::Client(_) => match sites::incomplete_site(view, &request.verb) {
             Some(failure) => Some(Refusal { failure, is_final: true }),
             None => out_of_service(cx, view, &request.verb).map(Refusal::from),

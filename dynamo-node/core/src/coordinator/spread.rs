@@ -1,7 +1,7 @@
 //! Tracks a write's targets, acknowledgements and quorum, over two replica lists while the partition moves
 //! (rule P14).
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::frame::Traffic;
 use smallvec::SmallVec;
@@ -9,7 +9,6 @@ use smallvec::SmallVec;
 use super::settings::Settings;
 use crate::collections::small::{NodeMap, NodeSet};
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::metadata::ClusterState;
 use crate::metadata::quorums::Quorums;
 use crate::ring::preference::{PreferenceList, Target};
@@ -83,7 +82,7 @@ impl Spread {
         if flaw!(cx.config, refuses_for_remote_backlog)
             && list.remote.iter().any(|&node| view.members.is_link_full(node, Traffic::Values, 0))
         {
-            return Err(Busy::Link.failure(cx));
+            return Err(cx.busy(BusyCause::Link));
         }
         let options = SpreadOptions {
             me,
@@ -125,7 +124,7 @@ impl Spread {
         let is_usable = |owner| view.members.is_responsive(owner) && !spread.skipped.contains(&owner);
         let needs_skipped = !spread.skipped.is_empty() && !options.is_quorum(view, &spread.list, is_usable);
         if has_skipped && (needs_skipped || spread.tallies.verdict() == Verdict::Lost) {
-            return Err(Busy::Link.failure(cx));
+            return Err(cx.busy(BusyCause::Link));
         }
         if spread.tallies.verdict() == Verdict::Lost {
             if !options.strict && !flaw!(options, lists_share_no_nodes) {

@@ -1,10 +1,9 @@
 //! The acceptor of per-key consensus (rule P17). A proposer asks its own node like any other.
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::interface::measure::{Kind, Measure};
 use crate::interface::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
 use crate::interface::pending::{Pending, VoteKind, VoteStep};
@@ -39,7 +38,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
             cx.query(query, Pending::Acceptor(step));
         }
         (Question::Vote(_), None) if cx.pending.is_backlogged(cx.config) => {
-            reply(cx, &step, KeyVote::Failed(Busy::Store.failure(cx)), 0);
+            reply(cx, &step, KeyVote::Failed(cx.busy(BusyCause::Store)), 0);
         }
         (Question::Vote(motion), None) => {
             cx.update_row(
@@ -82,7 +81,7 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailur
     }
     let vote = match failure {
         StoreFailure::Outdated { raised, .. } => KeyVote::Outdated(raised),
-        StoreFailure::NoMemory => KeyVote::Failed(Busy::Memory.failure(cx)),
+        StoreFailure::NoMemory => KeyVote::Failed(cx.busy(BusyCause::Memory)),
         StoreFailure::Full(reason) => KeyVote::Failed(Failure::Full { node: cx.name(), reason }),
         failure => KeyVote::Failed(Failure::StoreFailed { node: cx.name(), reason: failure.to_string() }),
     };

@@ -1,10 +1,10 @@
 //! Handles replicas that have no memory for a large record.
 
+use dynamo_types::error::BusyCause;
 use dynamo_types::id::NodeId;
 
 use super::{Get, PLACEMENT_RETRY_MS, Phase, Step};
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::view::View;
 
 /// A get that already holds the record asks again this often.
@@ -13,7 +13,7 @@ const REFUSALS_MAX: u8 = 16;
 impl Get {
     /// Fails as `busy`. Asking the other replicas instead would load the same record over the network.
     pub(super) fn refuse_for_memory(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
-        let failure = Busy::Memory.failure(cx);
+        let failure = cx.busy(BusyCause::Memory);
         self.memory_refusals = u8::MAX;
         self.respond(cx, view, Err(failure.into()));
         Step::Done

@@ -16,7 +16,7 @@ mod queue;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::token::PartitionId;
 
@@ -30,7 +30,6 @@ use super::dispatch::Holds;
 use super::update::Waiter;
 use super::{Coordinator, refuse};
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::interface::message::Turn;
 use crate::record::row::Row;
 use crate::time::Instant;
@@ -171,7 +170,7 @@ impl Coordinator {
     ) {
         let queued = Queued { write, kind, since: cx.now.monotonic, deadline };
         if self.order.waiting >= cx.config.shard_operations_max() {
-            return refuse(cx, view, queued.caller(), Busy::Requests);
+            return refuse(cx, view, queued.caller(), BusyCause::Requests);
         }
         self.order.waiting += 1;
         self.order.keys.entry(row.clone()).or_default().waiting.push_back(queued);
@@ -227,7 +226,7 @@ impl Coordinator {
         for queued in batch {
             let left_ms = left_ms(cx, view, queued.since, queued.deadline);
             match queued.write {
-                _ if left_ms == 0 => refuse(cx, view, queued.caller(), Busy::Late),
+                _ if left_ms == 0 => refuse(cx, view, queued.caller(), BusyCause::Late),
                 Write::Put(caller, mut request) => {
                     request.timeout_ms = left_ms;
                     if is_linearizable {

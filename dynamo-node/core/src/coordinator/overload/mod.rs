@@ -14,7 +14,7 @@ mod window;
 
 use std::collections::BTreeMap;
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::frame::Traffic;
 use dynamo_types::wire::rpc::{Request, Stamping, Verb};
 
@@ -24,7 +24,6 @@ use self::window::Window;
 use super::deadline::left_ms;
 use super::refuse;
 use super::update::value_bytes;
-use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::CallId;
 use crate::interface::effect::{Effect, EffectsMark, Reply};
@@ -76,12 +75,13 @@ impl Limits {
     }
 
     /// The limit that keeps a request from starting now.
-    fn obstacle(&mut self, cx: &Context<'_>, view: View<'_>, applicant: &Applicant) -> Option<Busy> {
+    fn obstacle(&mut self, cx: &Context<'_>, view: View<'_>, applicant: &Applicant) -> Option<BusyCause> {
         let verb = &applicant.request.verb;
         if applicant.intake != Intake::Bulk && self.is_saturated(cx, verb) {
-            return Some(Busy::Requests);
+            return Some(BusyCause::Requests);
         }
-        (!self.window(applicant.class)?.admits(cx, view, value_bytes(verb) as u64)).then_some(Busy::Bytes)
+        (!self.window(applicant.class)?.admits(cx, view, value_bytes(verb) as u64))
+            .then_some(BusyCause::Bytes)
     }
 }
 
@@ -112,7 +112,7 @@ impl Overload {
         let first = self.queue.head(class, intake).unwrap_or(&new);
         let Some(cause) = self.limits.obstacle(cx, view, first) else { return Some(self.count(new).request) };
         // A client that backs off waits for a slot only while the other lanes would take them all.
-        let backs_off = (intake, cause) == (Intake::Limited, Busy::Requests)
+        let backs_off = (intake, cause) == (Intake::Limited, BusyCause::Requests)
             && self.queue.heads().all(|head| head.intake == intake);
         if backs_off
             || self.queue.is_full(now, class, intake)
@@ -140,7 +140,7 @@ impl Overload {
     /// Refuses what has waited too long, and returns a request that may start.
     pub(super) fn next(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<Applicant> {
         while let Some(expired) = self.queue.pop(|head| head.expires() <= cx.now.monotonic) {
-            let cause = self.limits.obstacle(cx, view, &expired).unwrap_or(Busy::Late);
+            let cause = self.limits.obstacle(cx, view, &expired).unwrap_or(BusyCause::Late);
             refuse(cx, view, Caller::Client(expired.call), cause);
         }
         let mut next = self.queue.pop(|head| self.limits.obstacle(cx, view, head).is_none())?;

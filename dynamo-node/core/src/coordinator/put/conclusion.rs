@@ -1,6 +1,6 @@
 //! Decides when a put ends, and responds to its caller.
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::client::Written;
 use dynamo_types::wire::rpc::{Answer, Stamping};
 
@@ -10,7 +10,6 @@ use super::super::ranking::SecondRound;
 use super::super::timing::timed;
 use super::Put;
 use super::phase::{Ending, Phase, Replication, Response, Round};
-use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::store::StoreFailure;
 use crate::tally::Verdict;
@@ -35,7 +34,7 @@ impl Put {
             _ if matches!(self.round, Round::Second) || self.phase.is_replicating() => {
                 Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }
             }
-            StoreFailure::NoMemory => Busy::Memory.failure(cx),
+            StoreFailure::NoMemory => cx.busy(BusyCause::Memory),
             StoreFailure::Full(reason) => Failure::Full { node, reason },
             StoreFailure::Corrupt(reason) | StoreFailure::Broken(reason) => {
                 Failure::StoreFailed { node, reason }

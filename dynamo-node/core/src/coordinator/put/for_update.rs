@@ -1,7 +1,7 @@
 //! The write of a batch of convergent updates. It answers no client, and needs no second round: the read that precedes it
 //! orders it after earlier writes.
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::trace::TraceEvent;
 use dynamo_types::wire::update::Update;
 
@@ -10,7 +10,6 @@ use super::super::spread::Spread;
 use super::super::{RequestParams, Step};
 use super::{Ending, Put, Response};
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::ids::OpId;
 use crate::record::UpdateBatch;
 use crate::record::row::Row;
@@ -30,7 +29,7 @@ impl Put {
         is_traced: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
         if cx.pending.is_backlogged(cx.config) {
-            return Err(Busy::Store.failure(cx));
+            return Err(cx.busy(BusyCause::Store));
         }
         let read_bytes = batch.read.as_ref().map_or(0, |(record, _)| record.value_bytes());
         let bytes = read_bytes + batch.updates.iter().map(Update::value_bytes).sum::<usize>();

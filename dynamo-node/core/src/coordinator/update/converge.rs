@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::rpc::Answer;
 use dynamo_types::wire::slowlog::Timing;
@@ -13,7 +13,6 @@ use dynamo_types::wire::update::{Update, Updated};
 use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace};
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
 use crate::coordinator::resend::Acknowledgements;
@@ -127,7 +126,7 @@ impl Converge {
         let is_starting = matches!(self.phase, Phase::Idle);
         let (op, step) = match event {
             Event::Submitted(waiter) if is_queue_full(cx, &self.queue) => {
-                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx), self.timing);
+                waiter.fail(cx, view, &self.row, &cx.busy(BusyCause::Key), self.timing);
                 (op, Step::Wait(self.wake))
             }
             Event::Submitted(waiter) => {
@@ -222,7 +221,7 @@ impl Converge {
             return next;
         }
         if get.lacks_memory() {
-            return (next.0, self.fail(cx, view, &Busy::Memory.failure(cx)));
+            return (next.0, self.fail(cx, view, &cx.busy(BusyCause::Memory)));
         }
         let (read, failure) = get.into_read();
         self.entries = read.as_ref().map_or(0, |(record, _)| record.entries().len());

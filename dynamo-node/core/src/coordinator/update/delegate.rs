@@ -4,13 +4,12 @@
 
 use std::collections::VecDeque;
 
-use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::error::{BusyCause, Failure, Outcome};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Answer, Request, Response};
 use dynamo_types::wire::slowlog::Timing;
 
 use super::{convergent, unavailable, unknown, value_bytes};
-use crate::context::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
 use crate::coordinator::timing::timed;
@@ -144,11 +143,11 @@ impl Delegate {
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, owner: NodeId) -> Step {
         let bytes = value_bytes(&self.request.verb);
         if view.members.is_link_full(owner, traffic_by_size(bytes), bytes) {
-            return self.answer(cx, view, Err(Busy::Link.failure(cx)));
+            return self.answer(cx, view, Err(cx.busy(BusyCause::Link)));
         }
         let left_ms = u64::from(left_ms(cx, view, self.began, self.deadline));
         if left_ms == 0 {
-            return self.answer(cx, view, Err(Busy::Late.failure(cx)));
+            return self.answer(cx, view, Err(cx.busy(BusyCause::Late)));
         }
         let mut request = Box::new(self.request.clone());
         // A failure that wrote nothing has to be back in time, or the outcome would be unknown.

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use dynamo_types::error::Failure;
+use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::slowlog::Timing;
@@ -15,7 +15,6 @@ use super::poll::{Poll, Status};
 use super::waiter::{Evaluated, Waiter};
 use super::{BATCH_MAX, is_queue_full, needed, trace, unavailable};
 use crate::context::Context;
-use crate::context::busy::Busy;
 use crate::coordinator::{Event, Step, sites};
 use crate::ids::OpId;
 use crate::interface::message::{KeyVote, Question, VoteReply, VoteRequest};
@@ -129,7 +128,7 @@ impl Proposer {
         match (event, std::mem::take(&mut self.state)) {
             (Event::Submitted(waiter), state) if is_queue_full(cx, &self.queue) => {
                 self.state = state;
-                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx), self.timing);
+                waiter.fail(cx, view, &self.row, &cx.busy(BusyCause::Key), self.timing);
             }
             (Event::Submitted(mut waiter), state) => {
                 waiter.was_queued = self.waiting() > 0;
