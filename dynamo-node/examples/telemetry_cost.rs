@@ -1,7 +1,7 @@
 //! Measures the cost of telemetry: CPU time per measurement and per sample, and memory for the history.
 //!
 //! ```console
-//! $ cargo run --release -p dynamo-node --example telemetry_cost -- 5000 5
+//! $ cargo run --release -p dynamo-node --features benchmarks --example telemetry_cost -- 5000 5
 //! ```
 //!
 //! The arguments are the operations per second that the node coordinates, and the cluster size. Each

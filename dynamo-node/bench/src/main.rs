@@ -1,7 +1,8 @@
 //! Measures the cost of puts and gets, and compares it with etcd, Redis, Cassandra or another build.
 //!
 //! ```console
-//! $ cargo build --release -p dynamo-node -p dynamo-ctl -p dynamo-bench && target/release/dynamo-bench
+//! $ cargo build --release -p dynamo-node -p dynamo-ctl -p dynamo-bench --features dynamo-bench/benchmarks
+//! $ target/release/dynamo-bench
 //! ```
 //!
 //! | module | purpose |

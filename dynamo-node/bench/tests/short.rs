@@ -5,7 +5,6 @@ use std::process::Command;
 use dynamo_testkit::Lab;
 
 #[test]
-#[ignore = "long suite"]
 fn the_store_runs_all_workloads() {
     let lab = Lab::new();
     let programs = lab.bin("dynamo-node");
@@ -24,7 +23,6 @@ fn the_store_runs_all_workloads() {
 }
 
 #[test]
-#[ignore = "long suite"]
 fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
@@ -45,7 +43,6 @@ fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
 }
 
 #[test]
-#[ignore = "long suite"]
 fn the_wide_area_run_fills_its_three_tables() {
     let lab = Lab::new();
     let programs = ["dynamo-node", "dynamo-ctl"].map(|name| lab.bin(name));
@@ -63,7 +60,6 @@ fn the_wide_area_run_fills_its_three_tables() {
 }
 
 #[test]
-#[ignore = "long suite"]
 fn the_store_scenarios_fill_their_tables() {
     let lab = Lab::on_disk();
     for (line, rows) in [
@@ -85,7 +81,6 @@ fn the_store_scenarios_fill_their_tables() {
 }
 
 #[test]
-#[ignore = "long suite"]
 fn a_fault_and_a_burst_account_for_every_request() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
@@ -104,7 +99,6 @@ fn a_fault_and_a_burst_account_for_every_request() {
 }
 
 #[test]
-#[ignore = "long suite"]
 fn no_request_fails_while_a_site_is_retired_or_added_and_a_cut_loses_nothing() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));

@@ -1,6 +1,6 @@
 //! Measures the messages and bytes of anti-entropy between two replicas of 100,000 keys.
 //!
-//! `cargo run --release -p dynamo-core --example anti_entropy`
+//! `cargo run --release -p dynamo-core --features benchmarks --example anti_entropy`
 
 #![expect(clippy::print_stdout, reason = "it is for people to read")]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "the fixture is for tests")]

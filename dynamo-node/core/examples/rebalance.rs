@@ -1,6 +1,6 @@
 //! Measures how long `dynamo-ctl rebalance` plans, for Zipf traffic on 100,000 keys and uneven data, with N=3.
 //!
-//! `cargo run --release -p dynamo-core --example rebalance`
+//! `cargo run --release -p dynamo-core --features benchmarks --example rebalance`
 #![expect(clippy::print_stdout, reason = "it prints its results")]
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a benchmark")]
 #![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "it reads the clock")]

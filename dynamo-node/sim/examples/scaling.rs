@@ -1,6 +1,6 @@
 //! Counts what decides how a cluster scales: messages per request, the busiest node's share, and the data that a join moves.
 //!
-//! `cargo run -p dynamo-sim --example scaling`
+//! `cargo run -p dynamo-sim --features benchmarks --example scaling`
 
 #![expect(clippy::print_stdout, clippy::cast_precision_loss, reason = "it prints rounded figures")]
 

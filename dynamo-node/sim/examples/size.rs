@@ -1,7 +1,7 @@
 //! Measures large clusters: the idle cost of gossip and the core, planning time, and how fast a metadata
 //! version spreads.
 //!
-//! `cargo run --release -p dynamo-sim --example size -- 1000x16384`
+//! `cargo run --release -p dynamo-sim --features benchmarks --example size -- 1000x16384`
 //!
 //! All nodes run in one process, without clients or faults. *By pairs alone* delivers only digests and
 //! deltas, so only each round's random pair spreads the version. *By everything* also delivers probes, which
