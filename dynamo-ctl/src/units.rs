@@ -3,6 +3,7 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use dynamo_types::quantity;
+pub use dynamo_types::quantity::format_bytes;
 
 /// Parses a nonzero duration in the syntax of [`quantity`].
 pub fn duration(text: &str) -> Result<Duration, String> {
@@ -18,19 +19,6 @@ pub fn duration_or_none(text: &str) -> Result<Duration, String> {
 /// Parses a size in bytes in the syntax of [`quantity`].
 pub fn size(text: &str) -> Result<u64, String> {
     quantity::size(text).map_err(|error| error.to_string())
-}
-
-/// Formats a size in binary units, such as `1.5KiB`.
-pub fn format_bytes(bytes: u64) -> String {
-    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
-    let unit = UNITS.into_iter().find(|(_, unit)| bytes >= *unit);
-    match unit {
-        None => format!("{bytes}B"),
-        Some((name, unit)) => {
-            let tenths = u128::from(bytes) * 10 / u128::from(unit);
-            format!("{}.{}{name}", tenths / 10, tenths % 10)
-        }
-    }
 }
 
 /// An expiry for machine output. Many JSON parsers round integers above 2^53-1, and such a time is

@@ -85,6 +85,17 @@ pub fn size(text: &str) -> Result<u64, NotASize> {
     bytes.and_then(|bytes| u64::try_from(bytes).ok()).ok_or_else(|| NotASize::TooMuch(text.to_owned()))
 }
 
+/// Formats a size as one word that [`size`] parses, such as `1.5KiB`. It rounds down, so that a size below a limit
+/// never appears to have reached it.
+pub fn format_bytes(bytes: u64) -> String {
+    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
+    let Some((name, unit)) = UNITS.into_iter().find(|(_, unit)| bytes >= *unit) else {
+        return format!("{bytes}B");
+    };
+    let tenths = u128::from(bytes) * 10 / u128::from(unit);
+    format!("{}.{}{name}", tenths / 10, tenths % 10)
+}
+
 /// The number of bytes in a unit.
 fn factor(unit: &str) -> Option<u128> {
     const LETTERS: [char; 5] = ['K', 'M', 'G', 'T', 'P'];

@@ -1,5 +1,6 @@
 //! Formats values for the text of findings.
 
+pub(super) use dynamo_types::quantity::format_bytes as size;
 use dynamo_types::shell::quoted;
 use time::{Date, OffsetDateTime};
 
@@ -42,18 +43,6 @@ pub(super) fn time(ms: u64) -> String {
 pub(super) fn date(ms: u64) -> String {
     let at = OffsetDateTime::from_unix_timestamp((ms / 1000).cast_signed());
     at.map_or(Date::MAX, OffsetDateTime::date).to_string()
-}
-
-/// Formats a size in the largest binary unit that fits.
-pub(super) fn size(bytes: u64) -> String {
-    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
-    match UNITS.into_iter().find(|(_, unit)| bytes >= *unit) {
-        None => format!("{bytes}B"),
-        Some((name, unit)) => {
-            let tenths = u128::from(bytes) * 10 / u128::from(unit);
-            format!("{}.{}{name}", tenths / 10, tenths % 10)
-        }
-    }
 }
 
 /// Formats microseconds as milliseconds.
