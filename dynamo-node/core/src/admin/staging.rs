@@ -201,7 +201,7 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
         plan::preview(input, staged, if new.is_override { &nothing } else { new })
     };
     let plan = preview(state.staged.iter().map(|staged| staged.change.clone()).collect());
-    // Voters of older releases do not report that they lost their votes, so an override is planned for them too.
+    // A voter may not have reported yet that it lost its votes, so an override is planned despite a seeming majority.
     if *new == nothing || (has_majority(view) && !(new.is_override && state.staged.is_empty())) {
         return plan;
     }

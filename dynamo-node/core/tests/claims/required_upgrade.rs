@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_core::interface::effect::Notice;
-use dynamo_core::interface::message::Body;
+use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::metadata::ClusterState;
 use dynamo_core::metadata::consensus::{Ballot, Base, Consensus, Vote};
 use dynamo_types::error::{Failure, Outcome};
@@ -17,6 +17,7 @@ use dynamo_types::wire::operation::OperationState;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::replication::PlanQuery;
 
+use crate::fixture::trap::{Fault, Trap};
 use crate::fixture::{Fixture, RequestOptions};
 use crate::upgrades::previous_release;
 
@@ -125,6 +126,22 @@ fn the_next_voter_proposes_if_the_first_cannot() {
 }
 
 #[test]
+fn the_crash_of_a_node_at_any_step_only_delays_the_upgrade() {
+    for victim in [1, 2] {
+        for steps in 0..16 {
+            let mut fixture = old_cluster();
+            fixture.trap = Some(Trap { steps, victim, fault: Fault::Kill });
+            start(&mut fixture, &[1, 2, 3]);
+            assert_eq!(fixture.get(3, "cart"), ["milk"], "node {victim} at step {steps}");
+            if fixture.trap.take().is_none() {
+                start(&mut fixture, &[victim]);
+            }
+            assert_eq!(fixture.metadata(victim), fixture.metadata(3));
+        }
+    }
+}
+
+#[test]
 fn a_minority_only_gossips_and_names_the_ways_out() {
     let mut fixture = Fixture::of(5);
     let owners = fixture.owners("cart");
@@ -167,6 +184,11 @@ fn beside_the_previous_release_it_waits_for_upgrade_finish_on_any_member() {
         start(&mut fixture, &[3]);
         assert_eq!(protocol(&fixture, 3), OLD);
         assert!(refusal(&mut fixture, 3).contains("(1 of 3 run it)"));
+        assert!(fixture.delivered.iter().any(|sent| matches!(sent.body, Body::Probe(_)) && sent.to.0 == 3));
+        fixture.delivered.clear();
+        fixture.run_for(2_000);
+        let answers_probe = |sent: &Envelope| sent.from.0 == 3 && matches!(sent.body, Body::ProbeReply(_));
+        assert!(!fixture.delivered.iter().any(answers_probe), "requests would wait for it");
         assert_eq!(fixture.status(3).whoami.speaks, previous_release().speaks, "the old tool compares these");
 
         fixture.admin(asked, Command::FinishUpgrade(Protocol::OLDEST_LIVE)).unwrap();
