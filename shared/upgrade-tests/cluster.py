@@ -120,7 +120,7 @@ class Cluster:
         self.ctl("status", "--until", condition, "--watch=200ms")
 
     def name(self) -> str:
-        return self.ctl("status", "--jq", ".cluster").strip()
+        return self.ctl("node", "list", "--jq", ".cluster").strip()
 
     def protocol(self) -> int:
         return int(self.ctl("upgrade", "show", "--jq", ".protocol"))

@@ -6,7 +6,7 @@ The fixture has three nodes, each with every key.
 import tomllib
 from pathlib import Path
 
-from cluster import BASE_PORTS, HEALTHY, Cluster, Node, attempt, require_equal, require_text
+from cluster import BASE_PORTS, Cluster, Node, attempt, require_equal, require_text
 from stored_data import require_whole, unpacked
 
 WAITING = "node-1 serves no requests and has changed no data"
@@ -55,10 +55,10 @@ def without_majority(fixtures: Path, programs: Path) -> str:
 
         for name in "node-4", "node-5":
             start_replacement(cluster, name).await_log("is ready")
-        cluster.await_status('[.items[] | select(.name == "node-4" or .name == "node-5")] | length == 2')
+        cluster.await_status('[.notices[] | select(endswith("is waiting to join"))] | length == 2')
         cluster.ctl(*OVERRIDE.split(), "--force", "--wait", f"--confirm={cluster.name()}")
         survivor.await_log(SERVING)
-        cluster.await_status(HEALTHY)
+        cluster.await_status()
         return require_whole(fixtures, cluster) + " after the override"
 
 

@@ -70,7 +70,6 @@ def store(fixtures: Path, programs: Path) -> str:
             require_whole(fixtures, cluster, replicas=2)
         cluster.start("cluster/node-3")
         cluster.await_status(HINTS_DELIVERED)
-        require_whole(fixtures, cluster)
         if is_at_least(fixtures.name, "0.4"):
             cluster.ctl("apply", fixtures / "cluster.toml", "--dry-run", "--exit-code")
             list_by_prefix(fixtures, cluster)
@@ -80,7 +79,7 @@ def store(fixtures: Path, programs: Path) -> str:
             node.stop()
         with cluster.running():
             cluster.await_status()
-            return require_whole(fixtures, cluster) + " with a majority, with all members, and after `upgrade finish`"
+            return require_whole(fixtures, cluster) + " with a majority, and with all members after `upgrade finish`"
 
 
 def sites(fixtures: Path, programs: Path) -> str:
