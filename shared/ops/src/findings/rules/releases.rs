@@ -1,5 +1,6 @@
 //! Findings about mixed releases and unfinished upgrades.
 
+use dynamo_types::wire::Protocol;
 use dynamo_types::wire::cluster::Program;
 
 use crate::findings::format::abbreviate;
@@ -16,6 +17,17 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         let what = format!("upgrade in progress: {} an older release", runs_or_run(&old));
         let mut finding = Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade show")
             .advise("install the newest release on every node; until then the cluster uses only features that all nodes support");
+        finding.evidence.extend(runs);
+        findings.push(finding);
+    } else if snapshot.protocol < Protocol::OLDEST_LIVE && newest >= Protocol::OLDEST_LIVE {
+        // A node that waits for this upgrade reports the protocol of release 0.7.
+        let what = format!(
+            "the cluster is at protocol {}, but release 0.8 and later need protocol {}",
+            snapshot.protocol,
+            Protocol::OLDEST_LIVE
+        );
+        let mut finding = Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade finish")
+            .advise("finish the upgrade to 0.7 before you install a later release");
         finding.evidence.extend(runs);
         findings.push(finding);
     } else if snapshot.protocol < newest && programs.len() == snapshot.nodes.len() {
@@ -37,8 +49,6 @@ fn runs_or_run(names: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_types::wire::Protocol;
-
     use super::*;
     use crate::findings::sample::{healthy, only};
 
@@ -51,6 +61,14 @@ mod tests {
         let found = only(&snapshot, "upgrade");
         assert_eq!(found.what, "upgrade in progress: node-3 runs an older release");
         assert_eq!((found.evidence.len(), found.command.as_str()), (4, "upgrade show"));
+    }
+
+    #[test]
+    fn a_protocol_that_is_too_old_to_serve_is_named() {
+        let mut snapshot = healthy();
+        snapshot.protocol = Protocol::numbered(6);
+        let found = only(&snapshot, "upgrade");
+        assert_eq!(found.what, "the cluster is at protocol 6, but release 0.8 and later need protocol 7");
     }
 
     #[test]
