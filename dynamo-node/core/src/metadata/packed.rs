@@ -225,6 +225,7 @@ mod tests {
     fn packing_shrinks_the_metadata_fourfold() {
         let list = |partition: u64| (0..3).map(|rank| NodeId(u64::MAX - (partition + rank) % 5)).collect();
         let mut state = state((3, 2, 2), &[]);
+        state.protocol = Protocol::FIRST;
         state.ring = Ring::new((0..1_024).map(list).collect());
         state.history.push(RingChange {
             ring_version: 2,

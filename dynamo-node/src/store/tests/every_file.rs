@@ -176,7 +176,7 @@ fn no_corrupt_file_causes_silent_data_loss() {
 
 #[test]
 #[ignore = "slow"]
-fn no_corrupt_file_causes_silent_data_loss_in_format_4() {
+fn no_corrupt_file_causes_silent_data_loss_in_a_migrated_store() {
     corrupt_each_file(Scenario::generate(2));
 }
 
