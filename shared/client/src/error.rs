@@ -209,6 +209,9 @@ impl ClientError {
                 "check the host name and DNS, or use a node's IP address and port"
             }
             Self::BadAddress { .. } => "use host:port, with IPv6 in brackets: [::1]:7400",
+            Self::NoNodeReachable { attempts } if attempts.0.iter().any(is_incompatible) => {
+                "the nodes run an older release; dynamo-upgrade(7) has the steps to upgrade them"
+            }
             Self::NoNodeReachable { .. } => {
                 "check that the nodes are running; `dynamo-ctl profile show` lists the addresses tried"
             }
@@ -226,6 +229,10 @@ impl ClientError {
         };
         Some(hint.to_owned())
     }
+}
+
+fn is_incompatible(attempt: &Attempt) -> bool {
+    matches!(attempt.cause, AttemptError::Link(LinkError::Incompatible { .. }))
 }
 
 /// Whether a node refused because a whole site is unreachable or incomplete (rule P20).
