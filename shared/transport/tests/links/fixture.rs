@@ -141,16 +141,31 @@ pub(crate) async fn dial_raw(
     alpn: &[u8],
     addr: SocketAddr,
 ) -> Result<(quinn::Endpoint, quinn::Connection), quinn::ConnectionError> {
+    dial_with(client_tls(provider(), authority, issued), alpn, addr).await
+}
+
+pub(crate) fn client_tls(
+    provider: Arc<rustls::crypto::CryptoProvider>,
+    authority: &Authority,
+    issued: Option<&Issued>,
+) -> rustls::ClientConfig {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(authority.certificate_pem().as_bytes()).unwrap()).unwrap();
-    let builder = rustls::ClientConfig::builder_with_provider(provider())
+    let builder = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
         .with_root_certificates(roots);
-    let mut tls = match issued.map(chain_and_key) {
+    match issued.map(chain_and_key) {
         Some((chain, key)) => builder.with_client_auth_cert(chain, key).unwrap(),
         None => builder.with_no_client_auth(),
-    };
+    }
+}
+
+pub(crate) async fn dial_with(
+    mut tls: rustls::ClientConfig,
+    alpn: &[u8],
+    addr: SocketAddr,
+) -> Result<(quinn::Endpoint, quinn::Connection), quinn::ConnectionError> {
     tls.alpn_protocols = vec![alpn.to_vec()];
     let crypto = quinn::crypto::rustls::QuicClientConfig::try_from(tls).unwrap();
     let endpoint = quinn::Endpoint::client(loopback()).unwrap();

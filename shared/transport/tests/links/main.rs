@@ -5,6 +5,7 @@ mod conversation;
 mod credentials;
 mod fixture;
 mod garbage;
+mod key_exchange;
 mod lanes;
 mod lifetime;
 mod path;
