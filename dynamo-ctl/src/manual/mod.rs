@@ -229,6 +229,10 @@ mod tests {
     fn see_also_references_exist() {
         let pages = whole_manual(cli::command(), TASKS);
         for page in &pages {
+            if let Some(target) = page.target() {
+                assert!(pages.iter().any(|page| page.name == target), "{} links to {target}", page.name);
+                continue;
+            }
             let named = page.contents.split(".SH \"SEE ALSO\"\n").nth(1).unwrap_or_default();
             for other in named.lines().next().unwrap_or_default().split(", ") {
                 let name = other.replace("\\fB", "").replace("\\fR", "").replace('\\', "");
