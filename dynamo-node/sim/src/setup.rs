@@ -78,7 +78,8 @@ pub struct Setup {
     pub config: Config,
     /// Whether the nodes start as members, instead of waiting for bootstrap.
     pub founded: bool,
-    /// The cluster's protocol at the start. Until it is upgraded, each node starts with that release or the newest.
+    /// The protocol of the stored metadata at the start. The nodes raise it to [`Protocol::OLDEST_LIVE`] by themselves.
+    /// From then until the upgrade is finished, each node starts with the former release or the newest.
     pub protocol: Protocol,
     /// Whether nodes must discover their peers' addresses.
     pub learns_addresses: bool,

@@ -26,6 +26,7 @@ pub(crate) enum Feature {
     BucketQuorums,
     ChangedPolicy,
     Purging,
+    OldMetadata,
     FormerRelease,
     Join,
     Leave,
@@ -44,7 +45,7 @@ pub(crate) enum Feature {
 
 impl Feature {
     /// The features that do not depend on clients, and whether each is in use now.
-    pub(crate) fn of_cluster(world: &World) -> [(Self, bool); 18] {
+    pub(crate) fn of_cluster(world: &World) -> [(Self, bool); 19] {
         let setup = &world.setup;
         let state = world.current_state();
         let has = |status| state.members.values().any(|member| member.status == status);
@@ -67,6 +68,7 @@ impl Feature {
                 state.buckets.get(&TUNED).is_some_and(|bucket| bucket.conflict_policy == ConflictPolicy::Lww),
             ),
             (Self::Purging, setup.config.reap_after_ms < Config::default().reap_after_ms),
+            (Self::OldMetadata, state.protocol < Protocol::OLDEST_LIVE),
             (Self::FormerRelease, running.any(|machine| machine.me.program.speaks < Protocol::NEWEST)),
             (Self::Join, has(Status::Joining)),
             (Self::Leave, has(Status::Leaving)),

@@ -183,9 +183,14 @@ impl Options {
     }
 
     fn draw_release(&mut self, rng: &mut Rng) {
-        if rng.chance(350) {
-            self.setup.protocol = Protocol::OLDEST_LIVE;
-        }
+        // Linearizable buckets need protocol 3, and the settings of sites need 6.
+        let has_site_settings = self.setup.has_local_quorums() || self.setup.local_conditions.is_some();
+        let stored = if has_site_settings { 6 } else { rng.pick(&[3, 4, 5, 6]) };
+        self.setup.protocol = match rng.below(10) {
+            0 => Protocol::numbered(stored),
+            1..4 => Protocol::OLDEST_LIVE,
+            _ => Protocol::NEWEST,
+        };
     }
 
     /// Only a disaster may take more copies of a write than its quorum can spare.

@@ -7,7 +7,7 @@ use dynamo_core::store::MemoryStore;
 use dynamo_types::id::Boot;
 use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::control::Query;
-use dynamo_types::wire::protocol::encode_for;
+use dynamo_types::wire::protocol::{Protocol, encode_for};
 
 use super::{AddressBook, POLL, POLL_US, World};
 use crate::disk::Stop;
@@ -66,16 +66,19 @@ impl World {
         self.update_links();
     }
 
-    /// Installs the newest or the older release. A downgrade needs a disk that the older one can read, and an
+    /// Installs the newest or the former release. A downgrade needs a disk that the former one can read, and an
     /// upgrade that is not final.
     fn install(&mut self, position: usize) {
         // The operator recovers with the newest release.
         let goes_back = !self.is_upgraded && self.are_losses_declared() && self.rng.chance(300);
         let persisted = self.machine(position).disk.persisted.as_ref();
-        let speaks = self.setup.protocol;
-        let older = Program { version: format!("0.{}.0", speaks.number()), speaks };
-        let can_open = persisted.is_none_or(|persisted| encode_for(speaks, persisted).is_ok());
-        let program = if goes_back && can_open { older } else { Program::this() };
+        let speaks = Protocol::OLDEST_LIVE;
+        let former = Program { version: format!("0.{}.0", speaks.number()), speaks };
+        // The real former release serves under older metadata, which this core cannot imitate.
+        let state = persisted.map_or(self.current_state(), |persisted| &persisted.metadata.state);
+        let can_open = state.protocol >= speaks
+            && persisted.is_none_or(|persisted| encode_for(speaks, persisted).is_ok());
+        let program = if goes_back && can_open { former } else { Program::this() };
         let before = std::mem::replace(&mut self.machine_mut(position).me.program, program);
         if before != self.machine(position).me.program {
             self.coverage.count("release exchanged");
@@ -89,7 +92,7 @@ impl World {
         self.is_upgraded
     }
 
-    /// Restarts one node that runs an older release. Returns whether there was one.
+    /// Restarts one node that runs the former release. Returns whether there was one.
     pub(crate) fn upgrade_next(&mut self) -> bool {
         let old = self.machines.iter().position(|one| one.is_running() && one.me.program != Program::this());
         let Some(old) = old else { return false };
