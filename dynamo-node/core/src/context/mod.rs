@@ -1,5 +1,6 @@
 //! What a module can use while handling one input: the time, id generators and the effect queue.
 
+mod outputs;
 pub(crate) mod pacing;
 
 use std::collections::VecDeque;
@@ -9,6 +10,7 @@ use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::wire::rpc::{Answer, Response};
 use dynamo_types::wire::status::Counters;
 
+pub(crate) use self::outputs::Mark;
 use self::pacing::{Admission, Priority, Throttle};
 use crate::config::Config;
 use crate::durable::NodeIdentity;

@@ -8,9 +8,7 @@ use std::sync::Arc;
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::Answer;
-use dynamo_types::wire::slowlog::Timing;
 
-use super::timing::timed;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -34,22 +32,13 @@ pub(super) struct Confirm {
     answers: BTreeMap<NodeId, KnownVersion>,
     ask_at: Instant,
     deadline: Instant,
-    /// Its timing up to the current event.
-    pub(super) timing: Option<Timing>,
 }
 
 impl Confirm {
     pub(super) fn new(cx: &Context<'_>, params: &RequestParams, known_version: u64) -> Self {
         let now = cx.now.monotonic;
         let deadline = params.deadline.min(now.plus_ms(cx.config.retry_after_ms + cx.farthest_ms));
-        Self {
-            caller: params.caller,
-            known_version,
-            answers: BTreeMap::new(),
-            ask_at: now,
-            deadline,
-            timing: None,
-        }
+        Self { caller: params.caller, known_version, answers: BTreeMap::new(), ask_at: now, deadline }
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: &Event) -> Step {
@@ -79,7 +68,7 @@ impl Confirm {
             // Gossip fetches the newer version that an answer has revealed.
             return Step::Wait(self.ask_at.min(self.deadline));
         };
-        cx.respond(self.caller, timed(state.version, result, self.timing));
+        cx.answer(self.caller, state.version, result);
         Step::Done
     }
 

@@ -9,9 +9,8 @@ use super::forward::{Forward, put_of};
 use super::operation::{self, Operation};
 use super::route::Route;
 use super::{Coordinator, Entry, Step, confirm, trace, update};
-use crate::context::{Caller, Context};
+use crate::context::{Caller, Context, Mark};
 use crate::ids::OpId;
-use crate::interface::effect::EffectsMark;
 use crate::interface::input::Intake;
 use crate::record::row::Row;
 use crate::view::View;
@@ -47,7 +46,7 @@ impl Coordinator {
     }
 
     /// Tells admission control of the responses among the effects since `mark`.
-    pub(crate) fn release_answered(&mut self, cx: &Context<'_>, mark: EffectsMark) {
+    pub(crate) fn release_answered(&mut self, cx: &Context<'_>, mark: Mark) {
         self.overload.release_answered(cx, mark);
     }
 
@@ -116,7 +115,7 @@ impl Coordinator {
         holds: Holds,
     ) {
         let op = cx.ids.operation();
-        let mark = cx.effects.mark();
+        let mark = cx.mark();
         let id = request.id;
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
         let started = operation::start(cx, view, op, caller, request, &self.never_retried);
@@ -142,7 +141,7 @@ impl Coordinator {
 
     fn forward(&mut self, cx: &mut Context<'_>, view: View<'_>, mut forward: Box<Forward>, is_limited: bool) {
         let op = cx.ids.operation();
-        let mark = cx.effects.mark();
+        let mark = cx.mark();
         let step = forward.start(cx, view, op);
         let entry = Entry { is_limited, ..Entry::new(cx, op, Operation::Forward(forward), mark) };
         self.keep_new(cx, view, entry, step);
@@ -158,7 +157,7 @@ impl Coordinator {
         nodes: Vec<NodeId>,
     ) {
         let op = cx.ids.operation();
-        let mark = cx.effects.mark();
+        let mark = cx.mark();
         let deadline = deadline_of(cx, &request);
         let is_alive = nodes.first().is_some_and(|&first| self.updates.has_just_responded(cx, first));
         let mut delegate = Box::new(update::Delegate::new(cx, view, caller, row, request, nodes, deadline));

@@ -9,13 +9,11 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::client;
 use dynamo_types::wire::frame::Traffic;
 use dynamo_types::wire::rpc::{Request, Response, Stamping, Verb};
-use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::trace::Traced;
 
 use super::deadline::{deadline_of, left_ms};
 use super::order::POLL_MS;
 use super::settings::{Overrides, Settings};
-use super::timing::timed;
 use super::update::runs_in_rounds;
 use super::{Event, Step};
 use crate::collections::small::NodeSet;
@@ -46,8 +44,6 @@ pub(super) struct Forward {
     check_at: Instant,
     next_at: Instant,
     deadline: Instant,
-    /// Its timing up to the current event.
-    pub(super) timing: Option<Timing>,
 }
 
 /// How many fallbacks are tried as coordinator when no owner is up. Any of them may be out of space.
@@ -79,7 +75,6 @@ impl Forward {
             check_at: cx.now.monotonic,
             next_at: cx.now.monotonic,
             deadline,
-            timing: None,
         })
     }
 
@@ -210,7 +205,7 @@ impl Forward {
             result => {
                 self.release_turns(cx, from);
                 if let Some(caller) = self.caller.take() {
-                    cx.respond(caller, timed(response.state_version, result, self.timing));
+                    cx.answer(caller, response.state_version, result);
                 }
                 Step::Done
             }
@@ -329,7 +324,7 @@ impl Forward {
             Some(failure) => failure,
             None => silence,
         };
-        let mut response = timed(view.state().version, Err(failure), self.timing);
+        let mut response = Response::new(view.state().version, Err(failure));
         response.is_final = is_final;
         cx.respond(caller, response);
         Step::Done

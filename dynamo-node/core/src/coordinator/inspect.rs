@@ -8,10 +8,8 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::client;
 use dynamo_types::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, TtlChange};
 use dynamo_types::wire::rpc::Answer;
-use dynamo_types::wire::slowlog::Timing;
 
 use super::reading::shown;
-use super::timing::timed;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -30,8 +28,6 @@ pub(super) struct Inspect {
     responses: BTreeMap<NodeId, Option<Result<Arc<Record>, &'static str>>>,
     reads_at: Timestamp,
     deadline: Instant,
-    /// Its timing up to the current event.
-    pub(super) timing: Option<Timing>,
 }
 
 impl Inspect {
@@ -70,14 +66,7 @@ impl Inspect {
         let wait_ms =
             cx.config.suspect_after_ms + view.members.allowance_ms(view.state().members.keys().copied());
         let deadline = now.plus_ms((params.deadline.since_ms(now) / 2).clamp(1, wait_ms));
-        let inspect = Self {
-            caller: params.caller,
-            row,
-            responses,
-            reads_at: params.reader.wall,
-            deadline,
-            timing: None,
-        };
+        let inspect = Self { caller: params.caller, row, responses, reads_at: params.reader.wall, deadline };
         Ok((Box::new(inspect), Step::Wait(deadline)))
     }
 
@@ -99,7 +88,7 @@ impl Inspect {
             return Step::Wait(self.deadline);
         }
         let answer = Answer::Inspected(Box::new(self.inspection(view)));
-        cx.respond(self.caller, timed(view.state().version, Ok(answer), self.timing));
+        cx.answer(self.caller, view.state().version, Ok(answer));
         Step::Done
     }
 

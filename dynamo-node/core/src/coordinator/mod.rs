@@ -49,9 +49,9 @@ use dynamo_types::wire::rpc::Response;
 use dynamo_types::wire::slowlog::Timing;
 
 use crate::collections::in_flight::InFlight;
-use crate::context::{Caller, Context};
+use crate::context::{Caller, Context, Mark};
 use crate::ids::OpId;
-use crate::interface::effect::{EffectsMark, Notice};
+use crate::interface::effect::Notice;
 use crate::interface::measure::Kind;
 use crate::interface::message::{Body, Held, KnownVersion, ReadValidity, ScanBatch, VoteReply};
 use crate::store::{Outcome, StoreFailure};
@@ -182,7 +182,7 @@ struct Entry {
 
 impl Entry {
     /// Creates an entry whose timer is not yet set. The operation has produced the effects since `mark`.
-    fn new(cx: &Context<'_>, op: OpId, operation: Operation, mark: EffectsMark) -> Self {
+    fn new(cx: &Context<'_>, op: OpId, operation: Operation, mark: Mark) -> Self {
         Self {
             op,
             operation,
@@ -484,14 +484,13 @@ impl Coordinator {
         // it at each step.
         let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Timer);
         let timing = entry.rounds.until(cx, view, &event, reported);
-        entry.operation.set_timing(timing);
         let distance_ms = match entry.operation {
             // The read and write of this round, plus those of the round that its requests queued behind.
             Operation::Converge(_) => 4 * cx.quorum_rtt_ms,
             _ => entry.rounds.distance_ms(),
         };
         let waited = entry.operation.waiting();
-        let mark = cx.effects.mark();
+        let mark = cx.mark();
         let (next_op, mut step) = entry.operation.on(cx, view, op, event, &self.acknowledgements);
         if is_crowded
             && let Operation::Put(put) = &mut entry.operation
@@ -499,7 +498,7 @@ impl Coordinator {
         {
             step = Step::Done;
         }
-        entry.rounds.advance(cx, timing, mark);
+        entry.rounds.after(cx, timing, mark);
         cx.check("every queued update is counted", self.updates.waiting >= waited);
         self.updates.waiting = (self.updates.waiting + entry.operation.waiting()).saturating_sub(waited);
         if entry.operation.waiting() < waited {

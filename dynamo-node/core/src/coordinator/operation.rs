@@ -2,7 +2,6 @@
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::rpc::{Request, Stamping, Verb};
-use dynamo_types::wire::slowlog::Timing;
 
 use super::confirm::Confirm;
 use super::deadline::deadline_of;
@@ -55,21 +54,6 @@ impl Operation {
             Self::Propose(proposer) => proposer.waiting(),
             Self::Converge(round) => round.waiting(),
             _ => 0,
-        }
-    }
-
-    /// Sets the timing that a response to the next event reports.
-    pub(super) fn set_timing(&mut self, timing: Timing) {
-        match self {
-            Self::Get(get) => get.set_timing(timing),
-            Self::Put(put) => put.timing = Some(timing),
-            Self::Scan(scan) => scan.timing = Some(timing),
-            Self::Forward(forward) => forward.timing = Some(timing),
-            Self::Confirm(confirm) => confirm.timing = Some(timing),
-            Self::Propose(proposer) => proposer.timing = Some(timing),
-            Self::Converge(round) => round.timing = Some(timing),
-            Self::Delegate(delegate) => delegate.timing = Some(timing),
-            Self::Inspect(inspect) => inspect.timing = Some(timing),
         }
     }
 

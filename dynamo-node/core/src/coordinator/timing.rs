@@ -9,9 +9,9 @@ use dynamo_types::wire::rpc::{Answer, Response};
 use dynamo_types::wire::slowlog::Timing;
 
 use super::Event;
-use crate::context::Context;
-use crate::interface::effect::{Effect, EffectsMark};
-use crate::interface::message::{Body, Envelope};
+use crate::context::{Context, Mark};
+use crate::interface::effect::Effect;
+use crate::interface::message::Body;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -31,18 +31,17 @@ pub(super) fn reported(from: NodeId, body: &Body) -> Timing {
     timing
 }
 
-/// A response with its operation's timing. One that is sent before the first event has none.
-pub(super) fn timed(state_version: u64, result: Result<Answer, Failure>, timing: Option<Timing>) -> Response {
+/// A response that reports how many items its operation has merged, from which its work is estimated.
+pub(super) fn with_merged_items(
+    state_version: u64,
+    result: Result<Answer, Failure>,
+    items: usize,
+) -> Response {
     let mut response = Response::new(state_version, result);
-    response.timing = timing;
+    if items > 0 {
+        response.timing.get_or_insert_default().merged_items = u32::try_from(items).unwrap_or(u32::MAX);
+    }
     response
-}
-
-/// Adds the number of items that an operation has merged, from which its work is estimated.
-pub(super) fn with_merged_items(timing: Option<Timing>, items: usize) -> Option<Timing> {
-    let mut timing = timing?;
-    timing.merged_items = u32::try_from(items).unwrap_or(u32::MAX);
-    Some(timing)
 }
 
 /// Saturates after 71 minutes.
@@ -66,8 +65,8 @@ pub(super) struct Rounds {
 
 impl Rounds {
     /// Starts the first round of an operation that has produced the effects since `mark`.
-    pub(super) fn begin(cx: &Context<'_>, mark: EffectsMark) -> Self {
-        let has_sent = cx.effects.since(mark).iter().any(is_message);
+    pub(super) fn begin(cx: &Context<'_>, mark: Mark) -> Self {
+        let has_sent = cx.effects_since(mark).iter().any(is_message);
         Self { since: cx.now.monotonic, disk_us: 0, network_us: 0, has_sent, distance_ms: 0, link_ms: 0 }
     }
 
@@ -97,11 +96,16 @@ impl Rounds {
         self.distance_ms + self.link_ms
     }
 
-    /// Ends the round if the event with this timing has made the operation send, as the effects since `mark` show.
-    /// A resend on a timer starts no round.
-    pub(super) fn advance(&mut self, cx: &Context<'_>, timing: Timing, mark: EffectsMark) {
-        let effects = cx.effects.since(mark);
-        let has_sent = effects.iter().any(is_message);
+    /// Call after the operation has handled the event with this timing. Adds it to the responses since `mark`, and ends
+    /// the round if the operation has sent anything. A resend on a timer starts no round.
+    pub(super) fn after(&mut self, cx: &mut Context<'_>, timing: Timing, mark: Mark) {
+        let mut has_responded = false;
+        for response in cx.responses_since(mark) {
+            let merged_items = response.timing.map_or(timing.merged_items, |own| own.merged_items);
+            response.timing.insert(timing).merged_items = merged_items;
+            has_responded = true;
+        }
+        let has_sent = cx.effects_since(mark).iter().any(is_message);
         self.has_sent |= has_sent;
         if has_sent && timing.replica.is_some() {
             self.since = cx.now.monotonic;
@@ -110,7 +114,7 @@ impl Rounds {
             self.network_us = timing.network_us;
         }
         // A proposer goes on with its next batch, which has only queued so far.
-        if effects.iter().any(is_response) {
+        if has_responded {
             self.since = cx.now.monotonic;
             self.disk_us = 0;
             self.network_us = 0;
@@ -120,8 +124,4 @@ impl Rounds {
 
 fn is_message(effect: &Effect) -> bool {
     matches!(effect, Effect::Send(_))
-}
-
-fn is_response(effect: &Effect) -> bool {
-    matches!(effect, Effect::Reply(..) | Effect::Send(Envelope { body: Body::Forwarded { .. }, .. }))
 }

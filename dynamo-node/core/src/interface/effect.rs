@@ -144,16 +144,11 @@ impl Effects {
         self.0.is_empty()
     }
 
-    pub(crate) fn mark(&self) -> EffectsMark {
-        EffectsMark(self.0.len())
+    pub(crate) fn as_slice(&self) -> &[Effect] {
+        &self.0
     }
 
-    /// The effects that were pushed after the mark was taken.
-    pub(crate) fn since(&self, mark: EffectsMark) -> &[Effect] {
-        self.0.get(mark.0..).unwrap_or_default()
+    pub(crate) fn as_mut_slice(&mut self) -> &mut [Effect] {
+        &mut self.0
     }
 }
-
-/// A position among the effects of one input.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct EffectsMark(usize);

@@ -145,12 +145,12 @@ impl ShardScope<'_> {
             corrupt_rows: &mut report.corrupt_rows,
         };
         let view = view!(node);
-        let mut mark = cx.effects.mark();
+        let mut mark = cx.mark();
         handler(coordinator, &mut cx, view);
         while let Some(view) = view {
             coordinator.pass_turns(&mut cx, view);
             coordinator.release_answered(&cx, mark);
-            mark = cx.effects.mark();
+            mark = cx.mark();
             if coordinator.admit_next(&mut cx, view) {
                 continue;
             }

@@ -1,12 +1,11 @@
 //! Decides when a get responds, and when it ends.
 
 use dynamo_types::error::Failure;
-use dynamo_types::wire::rpc::Answer;
+use dynamo_types::wire::rpc::{Answer, Response};
 
 use super::super::Step;
 use super::super::reading::{Reader, get_response};
 use super::super::refusal::Refusal;
-use super::super::timing::timed;
 use super::Get;
 use super::phase::{Collection, Phase};
 use crate::context::{Caller, Context};
@@ -83,7 +82,7 @@ impl Get {
 
     /// Ends the collecting phase.
     pub(super) fn respond(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Refusal>) {
-        let Phase::Collecting(Collection { caller, deadline, timing, .. }) = self.phase else { return };
+        let Phase::Collecting(Collection { caller, deadline, .. }) = self.phase else { return };
         let until = cx.now.monotonic.plus_ms(cx.config.repair_linger_ms + self.allowance_ms(view));
         // A trace is sent only when the get ends.
         let until = if self.log.is_enabled() { until.min(deadline) } else { until };
@@ -92,7 +91,7 @@ impl Get {
             return;
         }
         let is_final = result.as_ref().is_err_and(|refusal| refusal.is_final);
-        let mut response = timed(view.state().version, result.map_err(|refusal| refusal.failure), timing);
+        let mut response = Response::new(view.state().version, result.map_err(|refusal| refusal.failure));
         response.is_final = is_final;
         let bytes = self.attempt.merged.as_ref().map_or(0, |record| record.value_bytes());
         self.stopwatch.answered(cx, &self.row, bytes, response.result.as_ref());

@@ -14,7 +14,6 @@ mod responses;
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::client;
-use dynamo_types::wire::slowlog::Timing;
 use smallvec::SmallVec;
 
 use self::attempt::Attempt;
@@ -103,14 +102,7 @@ impl Get {
         let stopwatch = Stopwatch::start(cx, Kind::Get, view.partition_of(&row));
         let resend = ResendTimer::new(deadline, 0);
         Box::new(Self {
-            phase: Phase::Collecting(Collection {
-                caller,
-                reader,
-                deadline,
-                resend,
-                resent: Vec::new(),
-                timing: None,
-            }),
+            phase: Phase::Collecting(Collection { caller, reader, deadline, resend, resent: Vec::new() }),
             attempt: Attempt::new(needed),
             hedge: Hedge::new(cx, view),
             is_for_repair: caller == Caller::Internal,
@@ -136,12 +128,6 @@ impl Get {
     /// The start time, if the get is unanswered and counts as load.
     pub(super) fn unanswered_since(&self) -> Option<Instant> {
         (self.phase.is_collecting() && !self.is_poll).then_some(self.stopwatch.began)
-    }
-
-    pub(super) fn set_timing(&mut self, timing: Timing) {
-        if let Phase::Collecting(collection) = &mut self.phase {
-            collection.timing = Some(timing);
-        }
     }
 
     pub(super) fn row(&self) -> &Row {

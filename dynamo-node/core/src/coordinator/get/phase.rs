@@ -1,7 +1,6 @@
 //! The states of a get. It collects responses for its caller, and then for read repair.
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::slowlog::Timing;
 
 use super::super::reading::Reader;
 use super::super::resend::ResendTimer;
@@ -25,8 +24,6 @@ pub(super) struct Collection {
     pub(super) resend: ResendTimer,
     /// The nodes that were asked again because of their silence.
     pub(super) resent: Vec<NodeId>,
-    /// The get's timing up to the current event.
-    pub(super) timing: Option<Timing>,
 }
 
 impl Phase {

@@ -24,9 +24,9 @@ use self::window::Window;
 use super::deadline::left_ms;
 use super::refuse;
 use super::update::value_bytes;
-use crate::context::{Caller, Context};
+use crate::context::{Caller, Context, Mark};
 use crate::ids::CallId;
-use crate::interface::effect::{Effect, EffectsMark, Reply};
+use crate::interface::effect::{Effect, Reply};
 use crate::interface::input::Intake;
 use crate::interface::measure::Kind;
 use crate::interface::message::traffic_by_size;
@@ -126,8 +126,8 @@ impl Overload {
     }
 
     /// Releases the bytes of the writes that were answered since `mark`.
-    pub(super) fn release_answered(&mut self, cx: &Context<'_>, mark: EffectsMark) {
-        for effect in cx.effects.since(mark).iter().rev() {
+    pub(super) fn release_answered(&mut self, cx: &Context<'_>, mark: Mark) {
+        for effect in cx.effects_since(mark).iter().rev() {
             if let Effect::Reply(call, Reply::Client(response)) = effect
                 && let Some((class, bytes)) = self.writes.remove(call)
                 && let Some(window) = self.limits.window(class)

@@ -2,12 +2,11 @@
 
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::client::Written;
-use dynamo_types::wire::rpc::{Answer, Stamping};
+use dynamo_types::wire::rpc::{self, Answer, Stamping};
 
 use super::super::Step;
 use super::super::intake::bounds;
 use super::super::ranking::SecondRound;
-use super::super::timing::timed;
 use super::Put;
 use super::phase::{Ending, Phase, Replication, Response, Round};
 use crate::context::{Caller, Context};
@@ -71,7 +70,7 @@ impl Put {
             Some(caller) => {
                 self.response = Response::Sent(ending);
                 self.stopwatch.answered(cx, &self.row, self.value_bytes, result.as_ref());
-                self.log.answer(cx, caller, timed(view.state().version, result, self.timing));
+                self.log.answer(cx, caller, rpc::Response::new(view.state().version, result));
             }
             None => {}
         }

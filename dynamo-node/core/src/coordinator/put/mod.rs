@@ -16,7 +16,6 @@ use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::client;
 use dynamo_types::wire::rpc::Stamping;
-use dynamo_types::wire::slowlog::Timing;
 use smallvec::SmallVec;
 
 pub(super) use self::phase::Ending;
@@ -67,8 +66,6 @@ pub(super) struct Put {
     deadline: Instant,
     /// The time by which the response judges whether a sibling has expired.
     reads_at: Timestamp,
-    /// Its timing up to the current event.
-    pub(super) timing: Option<Timing>,
 }
 
 /// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
@@ -149,7 +146,6 @@ impl Put {
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
             deadline,
             reads_at: reader.wall,
-            timing: None,
         })
     }
 

@@ -16,11 +16,10 @@ use dynamo_types::quorum::Quorum;
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::client::KEYS_PAGE_MAX;
 use dynamo_types::wire::rpc::{Answer, Verb};
-use dynamo_types::wire::slowlog::Timing;
 
 use super::reading::{Reader, get_response};
 use super::settings::{Overrides, Settings};
-use super::timing::{timed, with_merged_items};
+use super::timing::with_merged_items;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -82,8 +81,6 @@ pub(super) struct Scan {
     resend_at: Instant,
     resend_after_ms: u64,
     deadline: Instant,
-    /// Its timing up to the current event.
-    pub(super) timing: Option<Timing>,
 }
 
 impl Scan {
@@ -129,7 +126,6 @@ impl Scan {
             resend_at: now,
             resend_after_ms: 0,
             deadline: *deadline,
-            timing: None,
         });
         scan.begin_round(cx, view, op);
         // There are no responses yet, so this cannot start another round and change the operation's id.
@@ -434,8 +430,7 @@ impl Scan {
     }
 
     fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
-        let timing = with_merged_items(self.timing, self.merged_items);
-        cx.respond(self.caller, timed(view.state().version, result, timing));
+        cx.respond(self.caller, with_merged_items(view.state().version, result, self.merged_items));
         Step::Done
     }
 }

@@ -7,7 +7,6 @@ use std::collections::VecDeque;
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::rpc::Answer;
-use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::update::{Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
@@ -17,7 +16,6 @@ use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
 use crate::coordinator::resend::Acknowledgements;
 use crate::coordinator::settings::Settings;
-use crate::coordinator::timing::with_merged_items;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::record::row::Row;
@@ -50,8 +48,6 @@ pub(in crate::coordinator) struct Converge {
     wake: Instant,
     /// The earliest deadline of any request.
     deadline: Instant,
-    /// Its timing up to the current event.
-    pub(in crate::coordinator) timing: Option<Timing>,
 }
 
 impl Converge {
@@ -77,7 +73,6 @@ impl Converge {
             entries: 0,
             wake: deadline,
             deadline,
-            timing: None,
         }
     }
 
@@ -126,7 +121,7 @@ impl Converge {
         let is_starting = matches!(self.phase, Phase::Idle);
         let (op, step) = match event {
             Event::Submitted(waiter) if is_queue_full(cx, &self.queue) => {
-                waiter.fail(cx, view, &self.row, &cx.busy(BusyCause::Key), self.timing);
+                waiter.fail(cx, view, &self.row, &cx.busy(BusyCause::Key));
                 (op, Step::Wait(self.wake))
             }
             Event::Submitted(waiter) => {
@@ -230,7 +225,7 @@ impl Converge {
             Some(failure) => self
                 .batch
                 .extract_if(.., |waiter| waiter.needs_read())
-                .for_each(|waiter| waiter.fail(cx, view, &self.row, failure, self.timing)),
+                .for_each(|waiter| waiter.fail(cx, view, &self.row, failure)),
         }
         let state = view.state();
         let bucket = self.row.bucket();
@@ -321,10 +316,10 @@ impl Converge {
     }
 
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let timing = with_merged_items(self.timing, self.entries / self.batch.len().max(1));
+        let merged_items = self.entries / self.batch.len().max(1);
         for mut waiter in self.batch.drain(..) {
             if let Some(evaluated) = waiter.applied.take() {
-                waiter.answer(cx, view, &self.row, evaluated, timing);
+                waiter.answer(cx, view, &self.row, evaluated, merged_items);
             }
         }
     }
@@ -340,7 +335,7 @@ impl Converge {
     }
 
     fn fail(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: &Failure) -> Step {
-        self.batch.drain(..).for_each(|waiter| waiter.fail(cx, view, &self.row, failure, self.timing));
+        self.batch.drain(..).for_each(|waiter| waiter.fail(cx, view, &self.row, failure));
         self.phase = Phase::Idle;
         Step::Done
     }
@@ -356,7 +351,7 @@ impl Converge {
         late.extend(self.batch.extract_if(.., |waiter| waiter.deadline <= now));
         let needed = self.settings.quorums.for_list(view.state(), view.local_readers_of(&self.row)).w();
         let failure = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
-        late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure, self.timing));
+        late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure));
         let deadlines = self.batch.iter().chain(&self.queue).map(|waiter| waiter.deadline);
         self.deadline = deadlines.min().unwrap_or(Instant(u64::MAX));
     }

@@ -7,12 +7,10 @@ use std::collections::VecDeque;
 use dynamo_types::error::{BusyCause, Failure, Outcome};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Answer, Request, Response};
-use dynamo_types::wire::slowlog::Timing;
 
 use super::{convergent, unavailable, unknown, value_bytes};
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
-use crate::coordinator::timing::timed;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::interface::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
@@ -37,8 +35,6 @@ pub(in crate::coordinator) struct Delegate {
     began: Instant,
     wake: Instant,
     deadline: Instant,
-    /// Its timing up to the current event.
-    pub(in crate::coordinator) timing: Option<Timing>,
 }
 
 impl Delegate {
@@ -65,7 +61,6 @@ impl Delegate {
             began: cx.now.monotonic,
             wake: deadline,
             deadline,
-            timing: None,
         }
     }
 
@@ -179,7 +174,7 @@ impl Delegate {
     }
 
     fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
-        cx.respond(self.caller, timed(view.state().version, result, self.timing));
+        cx.answer(self.caller, view.state().version, result);
         Step::Done
     }
 }

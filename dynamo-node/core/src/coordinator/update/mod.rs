@@ -224,7 +224,7 @@ impl Coordinator {
         } else {
             Operation::Propose(Box::new(Proposer::new(op, row, waiters)))
         };
-        self.operations.insert(op.number(), Entry::new(cx, op, operation, cx.effects.mark()));
+        self.operations.insert(op.number(), Entry::new(cx, op, operation, cx.mark()));
         self.deliver(cx, view, op, Event::Timer);
     }
 
@@ -237,7 +237,7 @@ impl Coordinator {
             _ => return,
         };
         if let Some((put, wake)) = write {
-            let rest = Entry::new(cx, entry.op, Operation::Put(put), cx.effects.mark());
+            let rest = Entry::new(cx, entry.op, Operation::Put(put), cx.mark());
             self.keep(cx, view, rest, Step::Wait(wake));
         }
         self.order.changed.push(row.clone());

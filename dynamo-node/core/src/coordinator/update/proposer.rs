@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
-use dynamo_types::wire::slowlog::Timing;
 
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
@@ -68,8 +67,6 @@ pub(in crate::coordinator) struct Proposer {
     preemptions: u32,
     stalls: u32,
     phase_us: u64,
-    /// Its timing up to the current event.
-    pub(in crate::coordinator) timing: Option<Timing>,
 }
 
 impl Proposer {
@@ -91,7 +88,6 @@ impl Proposer {
             preemptions: 0,
             stalls: 0,
             phase_us: PHASE_US_MIN,
-            timing: None,
         }
     }
 
@@ -128,7 +124,7 @@ impl Proposer {
         match (event, std::mem::take(&mut self.state)) {
             (Event::Submitted(waiter), state) if is_queue_full(cx, &self.queue) => {
                 self.state = state;
-                waiter.fail(cx, view, &self.row, &cx.busy(BusyCause::Key), self.timing);
+                waiter.fail(cx, view, &self.row, &cx.busy(BusyCause::Key));
             }
             (Event::Submitted(mut waiter), state) => {
                 waiter.was_queued = self.waiting() > 0;
@@ -412,7 +408,7 @@ impl Proposer {
             if evaluated.writes && waiter.is_swap() {
                 winners.push((waiter, evaluated));
             } else {
-                waiter.answer(cx, view, &self.row, evaluated, self.timing);
+                waiter.answer(cx, view, &self.row, evaluated, 0);
             }
         }
         self.release(cx, view);
@@ -428,9 +424,7 @@ impl Proposer {
     }
 
     fn release(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.held
-            .drain(..)
-            .for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated, self.timing));
+        self.held.drain(..).for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated, 0));
         self.held_until = Instant(u64::MAX);
     }
 
@@ -482,7 +476,7 @@ impl Proposer {
     ) {
         self.batch
             .extract_if(.., |waiter| is_failed(waiter))
-            .for_each(|waiter| waiter.fail(cx, view, &self.row, failure, self.timing));
+            .for_each(|waiter| waiter.fail(cx, view, &self.row, failure));
     }
 
     fn expire(&mut self, cx: &mut Context<'_>, view: View<'_>) {

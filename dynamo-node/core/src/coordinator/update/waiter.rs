@@ -5,7 +5,6 @@ use dynamo_types::id::RequestId;
 use dynamo_types::wire::client::Get;
 use dynamo_types::wire::conditional::RoundEvent;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
-use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::trace::Traced;
 use dynamo_types::wire::update::{Operation, Update};
 
@@ -14,7 +13,7 @@ use crate::context::{Caller, Context};
 use crate::coordinator::intake::{RequestIdentity, check_length, write_of};
 use crate::coordinator::settings::{Overrides, Settings};
 use crate::coordinator::stopwatch::Stopwatch;
-use crate::coordinator::timing::timed;
+use crate::coordinator::timing::with_merged_items;
 use crate::interface::measure::{Decision, Kind, Measure};
 use crate::record::row::Row;
 use crate::record::update::{self, Environment};
@@ -198,16 +197,9 @@ impl Waiter {
         (self.caller, failure)
     }
 
-    pub(super) fn fail(
-        self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        row: &Row,
-        failure: &Failure,
-        timing: Option<Timing>,
-    ) {
+    pub(super) fn fail(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, failure: &Failure) {
         let result = Err(self.ending(failure).1);
-        self.answer(cx, view, row, Evaluated { result, writes: false }, timing);
+        self.answer(cx, view, row, Evaluated { result, writes: false }, 0);
     }
 
     pub(super) fn answer(
@@ -216,7 +208,7 @@ impl Waiter {
         view: View<'_>,
         row: &Row,
         evaluated: Evaluated,
-        timing: Option<Timing>,
+        merged_items: usize,
     ) {
         if self.caller == Caller::Internal {
             return;
@@ -228,7 +220,7 @@ impl Waiter {
             Some(events) => Ok(trace::answer(cx, view, row, (&self.task, needed), events, evaluated.result)),
             None => evaluated.result,
         };
-        cx.respond(self.caller, timed(view.state().version, result, timing));
+        cx.respond(self.caller, with_merged_items(view.state().version, result, merged_items));
     }
 
     fn measure(&self, cx: &mut Context<'_>, row: &Row, evaluated: &Evaluated) {
