@@ -209,6 +209,7 @@ impl Commands {
         let write = operation.command.as_ref().and_then(as_update);
         if let Some(write) = write
             && is_ordered(world, operation.machine)
+            && !world.setup.has_commands_as_puts
         {
             self.update(world, operation, write);
         } else if operation.command.as_ref().is_none_or(Command::reads_first) {

@@ -85,6 +85,8 @@ pub struct Setup {
     pub learns_addresses: bool,
     /// Whether clients send updates. The cluster then has a linearizable bucket.
     pub has_updates: bool,
+    /// Whether DEL and EXPIRE are a read and a put. A gateway does that where R+W<=N, which the checks do not allow.
+    pub has_commands_as_puts: bool,
     /// Whether connections are ordered, reliable streams, which delay a message instead of losing it.
     pub has_streams: bool,
     /// What administrators change in buckets that are in use.
@@ -118,6 +120,7 @@ impl Setup {
             protocol: Protocol::NEWEST,
             learns_addresses: false,
             has_updates: false,
+            has_commands_as_puts: false,
             has_streams: false,
             tuning: None,
             local_conditions: None,

@@ -1,7 +1,5 @@
 //! The faults and workloads that expose each mutant.
 
-use dynamo_types::quorum::Quorum;
-
 use super::Mutant;
 use crate::administrators::AdminWorkload;
 use crate::fault::Class;
@@ -78,10 +76,9 @@ impl Mutant {
             | Self::GossipsWithoutPause
             | Self::RestampsDuplicates
             | Self::StatusGrowsOld => options.is_thorough = true,
-            // With R+W>N a TTL is changed by an update, and the key's one coordinator rarely lacks the highest stamp.
             Self::HidesHigherStamp | Self::TtlChangeIsAWrite => {
                 options.is_thorough = true;
-                options.setup.quorum = Quorum::new(3, 1, 2).expect("no more than N");
+                options.setup.has_commands_as_puts = true;
             }
             Self::ScansOneReplica | Self::ScanOmitsTombstones => {
                 options.is_thorough = true;

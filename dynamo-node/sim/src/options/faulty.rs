@@ -26,6 +26,7 @@ impl Options {
         }
         options.draw_layout(rng);
         options.draw_release(rng);
+        options.setup.has_commands_as_puts = !options.setup.has_local_quorums() && rng.chance(100);
         options.keep_promises_possible();
         options
     }

@@ -21,7 +21,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::DropsEarly, 2),
     (Mutant::FallbackVotes, 3),
     (Mutant::FreesOutrankedTurn, 7),
-    (Mutant::HidesHigherStamp, 12),
+    (Mutant::HidesHigherStamp, 8),
     (Mutant::IgnoresAccepted, 39),
     (Mutant::IgnoresBallots, 2),
     (Mutant::IgnoresNewAddresses, 3),
@@ -47,7 +47,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::StatusGrowsOld, 3),
     (Mutant::StayersSkipFilling, 8),
     (Mutant::SyncedTooEarly, 1),
-    (Mutant::TtlChangeIsAWrite, 1),
+    (Mutant::TtlChangeIsAWrite, 3),
     (Mutant::UnknownSaidToBeRefused, 9),
 ];
 
