@@ -22,6 +22,7 @@ use dynamo_types::token::{Partitions, Token};
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::cluster::{ClusterView, NodeView, Program, Status, TransferLimits};
 use dynamo_types::wire::control::Report;
+use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::status::{Liveness, StoreStatus};
 use dynamo_types::wire::telemetry::{
     AnswerSample, Histogram, HotKey, OperationSample, OtherSample, Packed, Page, PeerSample, RangeSample,
@@ -184,6 +185,33 @@ pub(crate) fn page(n: u64, second: u64) -> Page {
         has_more: false,
         samples: vec![Packed::new(&sample)],
     }
+}
+
+/// The status of a node at the end of a second, which agrees with its sample.
+pub(crate) fn status(n: u64, second: u64) -> NodeReport {
+    let state = sample(n, second).state.unwrap();
+    let uptime_ms = (second + 1) * 1_000;
+    let link = |to: u64| {
+        let noted = state.noted.iter().find(|other| other.node == NodeId(to));
+        let mut link = PeerLink::new(NodeId(to), format!("node-{to}"));
+        link.liveness = noted.map_or(Liveness::Up, |other| other.liveness);
+        link.since_ms = noted.map_or(uptime_ms, |other| other.since_ms);
+        link.hints = noted.map_or(0, |other| other.hints);
+        link.state_version = Some(state.state_version);
+        link
+    };
+    let mut report = NodeReport::default();
+    report.wall_ms = START_MS + uptime_ms;
+    report.uptime_ms = uptime_ms;
+    report.whoami.node = NodeId(n);
+    report.whoami.state_version = Some(state.state_version);
+    report.whoami.program = Program::this().version;
+    report.whoami.speaks = Protocol::NEWEST;
+    report.peers = (1..=3).filter(|to| *to != n).map(link).collect();
+    report.partitions_owned = state.partitions_owned;
+    report.partitions_compared = state.partitions_compared;
+    report.store = state.store;
+    report
 }
 
 /// One second of 100 gets and 50 puts. Replica 3 is the slowest, and one range is hot.

@@ -5,11 +5,10 @@ use dynamo_top::batch::sheet;
 use dynamo_top::input::poller::Response;
 use dynamo_top::tui::keymap::Action;
 use dynamo_top::tui::pane::Pane;
-use dynamo_types::id::{NodeId, OperationId, PlanId};
+use dynamo_types::id::{OperationId, PlanId};
 use dynamo_types::map::ClusterMap;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::wire::control::Report;
-use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::operation::{Operation, OperationState};
 use dynamo_types::wire::plan::Author;
 use dynamo_types::wire::replication::{ReplicasChange, ReplicationReport};
@@ -17,17 +16,14 @@ use dynamo_types::wire::replication::{ReplicasChange, ReplicationReport};
 use super::{act, model};
 use crate::fixture::{self, START_MS, address, screen_of};
 
-fn links(from: u64) -> Report {
-    let link = |to| {
-        let mut link = PeerLink::new(NodeId(to), format!("node-{to}"));
+fn status(node: u64, second: u64) -> Report {
+    let mut report = fixture::status(node, second);
+    for link in &mut report.peers {
         link.rtt_us = Some(82_000);
         link.base_rtt_us = Some(80_000);
         link.sent_bytes_per_second = 25_000;
-        link
-    };
-    let mut report = NodeReport::default();
-    report.peers = (1..=3).filter(|to| *to != from).map(link).collect();
-    Report::Node(Box::new(report))
+    }
+    Report::Status(Box::new(report))
 }
 
 fn apart(seconds: u64) -> App {
@@ -36,7 +32,7 @@ fn apart(seconds: u64) -> App {
         fixture::play(&mut app, second);
         for node in (1..=3).filter(|node| *node < 3 || second < fixture::DEATH_S) {
             let at_ms = START_MS + (second + 1) * 1_000 + 30;
-            app.update(Event::Response(Response::new(at_ms, address(node), Ok(vec![links(node)]))));
+            app.update(Event::Response(Response::new(at_ms, address(node), Ok(vec![status(node, second)]))));
         }
     }
     app
