@@ -194,8 +194,8 @@ pub(crate) struct AuditedCommand {
 pub(crate) struct ReportTo(pub(crate) Responder);
 
 impl ReportTo {
-    pub(crate) fn send(self, result: QueryResult) {
-        send_response(self.0, &result);
+    pub(crate) fn send(self, result: &QueryResult) {
+        send_response(self.0, result);
     }
 }
 

@@ -26,30 +26,30 @@ const START_CHECK_WAIT: Duration = Duration::from_secs(5);
 /// Serves a query on the connection's task.
 pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
     match query {
-        Query::Clients => to.send(Ok(Report::Clients(server.clients.report()))),
-        Query::Service { seconds } => to.send(Ok(Report::Service(server.clients.service(*seconds)))),
-        Query::SlowLog(query) => to.send(Ok(Report::SlowLog(server.clients.slow_log.page(query)))),
+        Query::Clients => to.send(&Ok(Report::Clients(server.clients.report()))),
+        Query::Service { seconds } => to.send(&Ok(Report::Service(server.clients.service(*seconds)))),
+        Query::SlowLog(query) => to.send(&Ok(Report::SlowLog(server.clients.slow_log.page(query)))),
         Query::Renewal => to.send(
-            server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),
+            &server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),
         ),
         Query::StartCheck => check_start(server, to),
-        Query::Warnings => to.send(Ok(Report::Warnings(warnings::LOGGED.repeated(Instant::now())))),
+        Query::Warnings => to.send(&Ok(Report::Warnings(warnings::LOGGED.repeated(Instant::now())))),
         &Query::Audit { after, limit } => read_audit(server, to, move |auditor| auditor.read(after, limit)),
         Query::AuditTail => read_audit(server, to, Auditor::tail),
-        _ => to.send(Err(unsupported())),
+        _ => to.send(&Err(unsupported())),
     }
 }
 
 fn check_start(server: &ServerContext, to: ReportTo) {
-    let Some(check) = server.start_check.get().cloned() else { return to.send(Err(waiting(server))) };
+    let Some(check) = server.start_check.get().cloned() else { return to.send(&Err(waiting(server))) };
     let loaded = server.configuration.borrow().clone();
     tokio::spawn(async move {
         let Ok(check) = tokio::time::timeout(START_CHECK_WAIT, check.lock_owned()).await else {
             let reason =
                 "an earlier start-up check has not finished; check the node's disk and DNS".to_owned();
-            return to.send(Err(Failure::Refused { reason }));
+            return to.send(&Err(Failure::Refused { reason }));
         };
-        spawn_blocking(move || to.send(Ok(Report::StartCheck(warnings::muted(|| check.0(&loaded))))));
+        spawn_blocking(move || to.send(&Ok(Report::StartCheck(warnings::muted(|| check.0(&loaded))))));
     });
 }
 
@@ -61,7 +61,7 @@ fn read_audit(
     let auditor = server.auditor.clone();
     // The error is not logged, or `doctor` would report the repeats that it caused.
     let refused = |error| Failure::Refused { reason: format!("cannot read the audit log: {error}") };
-    spawn_blocking(move || to.send(read(&auditor).map(Report::Audit).map_err(refused)));
+    spawn_blocking(move || to.send(&read(&auditor).map(Report::Audit).map_err(refused)));
 }
 
 /// Records an event that a tool or another node reports.
@@ -107,22 +107,24 @@ impl Turn<'_> {
         let archiver = self.archiver;
         match query {
             Query::Node => send_report(to, Ok(Report::Node(Box::new((self.measure)())))),
-            Query::Configuration => to.send(Ok(Report::Configuration(server.configuration.borrow().clone()))),
+            Query::Configuration => {
+                to.send(&Ok(Report::Configuration(server.configuration.borrow().clone())));
+            }
             Query::Telemetry(since) => {
                 archiver
-                    .run(move |state| to.send(Ok(Report::Telemetry(Box::new(state.archive.page(since))))));
+                    .run(move |state| to.send(&Ok(Report::Telemetry(Box::new(state.archive.page(since))))));
             }
             Query::Conditional => {
-                archiver.run(|state| to.send(Ok(Report::Conditional(state.conditional.report.clone()))));
+                archiver.run(|state| to.send(&Ok(Report::Conditional(state.conditional.report.clone()))));
             }
             Query::Background => archiver.run(move |state| {
-                to.send(state.background.clone().map(Report::Background).ok_or_else(|| waiting(&server)));
+                to.send(&state.background.clone().map(Report::Background).ok_or_else(|| waiting(&server)));
             }),
             Query::Load { seconds } => {
                 let archiver = archiver.clone();
                 tokio::spawn(async move { load(&server, &archiver, seconds, to).await });
             }
-            query => drop(tokio::spawn(async move { to.send(usage(&server, query).await) })),
+            query => drop(tokio::spawn(async move { to.send(&usage(&server, query).await) })),
         }
     }
 
@@ -136,14 +138,14 @@ impl Turn<'_> {
 }
 
 async fn load(server: &ServerContext, archiver: &Archiver, seconds: u32, to: ReportTo) {
-    let Some((sources, metadata)) = server.usage.sources() else { return to.send(Err(waiting(server))) };
+    let Some((sources, metadata)) = server.usage.sources() else { return to.send(&Err(waiting(server))) };
     let stored = sources.sizes(&metadata.state).await;
     let clients = Arc::clone(&server.clients);
     archiver.run(move |state| {
         let report = state.partitions.report(metadata.state.ring_version, seconds);
         let keys = clients.hot_keys(report.seconds);
         to.send(
-            stored
+            &stored
                 .map(|(sizes, spare_bytes)| Report::Load(LoadReport { sizes, spare_bytes, keys, ..report })),
         );
     });
@@ -164,11 +166,11 @@ pub(crate) fn send_report(to: ReportTo, result: QueryResult) {
     let (variant, mut report): (fn(_) -> _, _) = match result {
         Ok(Report::Node(report)) => (Report::Node, report),
         Ok(Report::Status(report)) => (Report::Status, report),
-        result => return to.send(result),
+        result => return to.send(&result),
     };
     spawn_blocking(move || {
         process::measure(&mut report);
-        to.send(Ok(variant(report)));
+        to.send(&Ok(variant(report)));
     });
 }
 

@@ -72,7 +72,7 @@ impl Call<'_> {
         let to = ReportTo(self.responder);
         match handler {
             QueryHandler::Connection => handlers::read(self.server, &query, to),
-            QueryHandler::Record => to.send(handlers::record(self.server, self.connection, query).await),
+            QueryHandler::Record => to.send(&handlers::record(self.server, self.connection, query).await),
             _ => return Some(NodeRequest::Query(query, to)),
         }
         None
@@ -159,7 +159,7 @@ impl Turn<'_> {
         match request {
             NodeRequest::Query(query, to) => match table::query(&query).1 {
                 QueryHandler::Core => return Some(NodeRequest::Query(query, to)),
-                QueryHandler::DaemonUntilLeft if self.has_left => to.send(Err(Failure::Left { node })),
+                QueryHandler::DaemonUntilLeft if self.has_left => to.send(&Err(Failure::Left { node })),
                 _ => self.report(query, to),
             },
             NodeRequest::Command(audited, to) => match table::command(&audited.command) {

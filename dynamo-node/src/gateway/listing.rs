@@ -14,7 +14,7 @@ pub(super) struct KeyScanner(Option<Scan>);
 
 impl KeyScanner {
     /// From the first key, or from the one that follows `after`. Fails on a node without a cluster.
-    pub(super) fn new(backend: &Backend, bucket: BucketId, after: Option<Key>) -> Result<Self, Failure> {
+    pub(super) fn new(backend: &Backend, bucket: BucketId, after: Option<&Key>) -> Result<Self, Failure> {
         backend.metadata().map(|_| Self(Some(Scan::new(bucket).after(after))))
     }
 

@@ -77,7 +77,7 @@ pub fn answer(tree: Command, words: &[String], partial: &str, source: CandidateS
         let candidate = Candidate::new(found.get_value().to_string_lossy(), about);
         match found.get_id().and_then(|id| id.split_once("::")) {
             Some(("command", name)) if name.starts_with(partial) => {
-                candidates.push(Candidate::new(name, about))
+                candidates.push(Candidate::new(name, about));
             }
             Some(("command", _)) => aliases.push(candidate),
             Some(("arg", id)) if line.may_add(id) => options.push(candidate),

@@ -44,8 +44,8 @@ impl Scan {
 
     /// Restricts the range to what follows a key, if one is given.
     #[must_use]
-    pub fn after(self, key: Option<Key>) -> Self {
-        let next = key.as_ref().map_or(0, |key| Token::of(self.bucket, key).0.saturating_add(1));
+    pub fn after(self, key: Option<&Key>) -> Self {
+        let next = key.map_or(0, |key| Token::of(self.bucket, key).0.saturating_add(1));
         Self { first: self.first.max(Token(next)), ..self }
     }
 

@@ -175,7 +175,7 @@ impl Trace {
         let conditions = Vec::from_iter(precondition);
         let options = condition::options(app);
         let trace =
-            trace::apply(&client, &self.place.bucket, key, conditions, vec![operation], &options).await?;
+            trace::apply(client, &self.place.bucket, key, conditions, vec![operation], &options).await?;
         Ok(Traced {
             events: rounds(&trace, false, &client.map()),
             verdict: TraceOutcome::of_update(&trace),

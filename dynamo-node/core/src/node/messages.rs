@@ -62,7 +62,7 @@ impl Node {
         }
         match body {
             Body::Probe(_) if self.is_serving_without_me(from) => {}
-            Body::Ping | Body::Pong | Body::SlowDisk(_) => {}
+            Body::Ping | Body::Pong | Body::SlowDisk(_) | Body::Machine(_) => {}
             Body::Probe(sent_us) => {
                 let disk_ms = self.disk_delay_ms(now);
                 self.members.on_probe(&mut cx!(self, now, effects), from, sent_us, disk_ms);
@@ -70,7 +70,6 @@ impl Node {
             Body::ProbeReply(reply) => {
                 self.members.on_probe_reply(&cx!(self, now, effects), from, reply);
             }
-            Body::Machine(_) => {}
             Body::Bootstrap(message) => self.on_bootstrap(now, from, message, effects),
             Body::Digest(digest) => self.on_digest(now, from, &digest, effects),
             Body::Delta(delta) => self.on_delta(now, from, delta, effects),

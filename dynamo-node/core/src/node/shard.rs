@@ -251,10 +251,10 @@ impl ShardScope<'_> {
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
             (Some(Pending::Acceptor(step)), Some(view)) => {
-                replica::acceptor::synced(cx, view, *step, disk_us)
+                replica::acceptor::synced(cx, view, *step, disk_us);
             }
             (Some(Pending::Replica(step)), Some(view)) => {
-                replica::synced(cx, view, &step, durability, disk_us)
+                replica::synced(cx, view, &step, durability, disk_us);
             }
             _ => {}
         });

@@ -184,7 +184,7 @@ impl Visit for RoundTrip<'_> {
             let bytes: Vec<u8> = (0..digits.len()).step_by(2).map(byte).collect();
             match decode_from::<T>(self.protocol, what, &bytes) {
                 Ok(read) => {
-                    assert_eq!(encode_for(self.protocol, &read).as_deref(), Ok(&bytes[..]), "{read:?}")
+                    assert_eq!(encode_for(self.protocol, &read).as_deref(), Ok(&bytes[..]), "{read:?}");
                 }
                 Err(error) => unreadable.push(format!("{error}: {line}")),
             }

@@ -107,7 +107,6 @@ impl Response {
 
 /// A request, including its retries.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts about one request")]
 pub(crate) struct Entry {
     pub(crate) command: Command,
     pub(crate) quorums: Quorums,

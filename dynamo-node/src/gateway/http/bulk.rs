@@ -49,7 +49,7 @@ fn check_quorum(call: &Call) -> Result<(), Failure> {
 
 pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
     check_quorum(&call)?;
-    let scanner = KeyScanner::new(&call.backend, call.bucket.id, call.query.after.clone())?
+    let scanner = KeyScanner::new(&call.backend, call.bucket.id, call.query.after.as_ref())?
         .with_r(call.query.r)
         .with_prefix(&call.query.prefix);
     let (mut output, response) = Lines::open(&call.backend.memory.buffers);

@@ -80,7 +80,7 @@ impl Engine {
         if let Some((_, plan)) = choices().get(&key).filter(|(chosen_in, _)| *chosen_in == version) {
             return plan.clone();
         }
-        let plan = due(&tree, space, threshold);
+        let plan = due(tree, space, threshold);
         choices().insert(key, (version, plan.clone()));
         plan
     }

@@ -32,7 +32,7 @@ impl Engine {
         let mut row = tree.active_memtable().get(key, SeqNo::MAX);
         if row.is_none() {
             let is_flushing = tree.sealed_memtable_count() > 0;
-            row = Lookup { tree: &tree, key, may_wait: false }.run()?;
+            row = Lookup { tree, key, may_wait: false }.run()?;
             if is_flushing {
                 // Only the engine can read sealed memtables.
                 return self.get(space, key).map_err(|_| Cold);

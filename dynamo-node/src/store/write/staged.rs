@@ -114,7 +114,7 @@ impl StoreState {
                 let value = encoded.into_row();
                 staged.rows.push(((Space::Objects, layout::row_slice(&row)), Some(value)));
                 let object = CachedObject { record, hash, bytes };
-                self.stage_key(staged, &row, Some(&object), read_set);
+                Self::stage_key(staged, &row, Some(&object), read_set);
                 // The overlay comes first, or a reader could cache the old version. See `load_object`.
                 overlay().objects.put(generation, row.clone(), Some(object.clone()));
                 self.row_cache(&row).put(&row, Some(&object));
@@ -124,7 +124,7 @@ impl StoreState {
                 self.counters.removed_bytes.fetch_add(bytes, Relaxed);
                 staged.grow(self, SizeDelta::of(row.token(), Some(bytes), None));
                 staged.put(Space::Objects, layout::row_key(&row), None);
-                self.stage_key(staged, &row, None, read_set);
+                Self::stage_key(staged, &row, None, read_set);
                 overlay().objects.put(generation, row.clone(), None);
                 self.evict_cached(&row);
             }
@@ -173,7 +173,7 @@ impl StoreState {
     }
 
     /// Updates the key index, unless the summary stays the same.
-    fn stage_key(&self, staged: &mut Staged, row: &Row, object: Option<&CachedObject>, read_set: &ReadSet) {
+    fn stage_key(staged: &mut Staged, row: &Row, object: Option<&CachedObject>, read_set: &ReadSet) {
         let summarise = |object: &CachedObject| object.record.summary(|| object.hash);
         let summary = object.map(summarise);
         if summary.is_none() || read_set.object(row).map(summarise) != summary {

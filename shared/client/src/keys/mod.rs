@@ -104,7 +104,7 @@ impl Client {
     async fn build_scan(&self, bucket: &Name, options: &ScanOptions) -> Result<Scan, ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
         map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
-        let mut scan = Scan::new(bucket).after(options.after.clone());
+        let mut scan = Scan::new(bucket).after(options.after.as_ref());
         scan.r = options.r;
         scan.prefix = options.prefix.to_vec();
         Ok(scan)
