@@ -3,7 +3,7 @@
 use roff::Roff;
 
 /// The date of the last change to the manual. The build date would make builds irreproducible.
-pub const DATE: &str = "2026-12-29";
+pub const DATE: &str = "2027-01-08";
 
 /// The title in every man page, which also marks the page as ours.
 pub const MANUAL: &str = "Dynamo Manual";
