@@ -24,11 +24,7 @@ const ELSEWHERE: [(&str, &str, Fixes); 5] = [
     ),
     ("operator/rebalance.rs", "hot_range_advice_evens_out_requests", &[(Check::HotRange, &["rebalance"])]),
     ("operator/rebalance.rs", "skew_advice_evens_out_data", &[(Check::Skew, &["rebalance"])]),
-    (
-        "releases.rs",
-        "a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished",
-        &[(Check::Upgrade, &["upgrade finish"])],
-    ),
+    ("../../shared/upgrade-tests/rolling.py", "rolling_upgrade", &[(Check::Upgrade, &["upgrade finish"])]),
 ];
 
 const EXEMPT: Fixes = &[
@@ -97,6 +93,6 @@ fn every_change_that_a_rule_recommends_is_tested() {
 fn the_tests_in_other_files_exist() {
     for (file, test, _) in ELSEWHERE {
         let source = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(file));
-        assert!(source.unwrap_or_default().contains(&format!("fn {test}()")), "{file} has no {test}");
+        assert!(source.unwrap_or_default().contains(&format!(" {test}(")), "{file} has no {test}");
     }
 }
