@@ -68,7 +68,7 @@ enum Route {
 
 /// What to do with a hint.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "only returned, never stored")]
+#[allow(clippy::large_enum_variant, reason = "only returned, never stored; the size depends on the features")]
 enum Disposition {
     /// Send it, and delete it once enough targets have synced it.
     Send(Vec<Target>, Tallies),
