@@ -86,7 +86,7 @@ const NOT_TRIGGERED: [(Check, &str); 10] = [
         "for `doctor` it is an error, which `quorums` has; the screens of `dynamo-top` have the finding",
     ),
     (Check::Notice, "only `dynamo-top` has it"),
-    (Check::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
+    (Check::Upgrade, "it takes the programs of an earlier release: `rolling.py` has them"),
     (Check::Twin, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
     (Check::Diverged, "it takes a cluster that is bootstrapped twice: `lost_nodes` has one"),
     (Check::HostResources, "a cluster on loopback is exempt: the `hosts` suite has real ones"),
