@@ -192,7 +192,7 @@ impl ClientStats {
 pub struct ClientErrors {
     /// The client.
     pub client: ClientId,
-    /// A [`Failure::code`](crate::error::Failure::code), or one of [`code`].
+    /// The name of an [`ErrorCode`](crate::error::ErrorCode).
     pub code: String,
     /// The bucket, if the request named one that exists or was deleted.
     pub bucket: Option<Name>,

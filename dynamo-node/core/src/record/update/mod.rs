@@ -28,7 +28,7 @@ pub struct Environment {
     pub value_bytes_max: u64,
     /// The bucket's limits for sets and maps.
     pub collection_limits: CollectionLimits,
-    /// See [`ClusterState::allows_collections`].
+    /// See [`crate::metadata::ClusterState::allows_collections`].
     pub allows_collections: bool,
 }
 
