@@ -222,6 +222,13 @@ pub enum Failure {
         #[serde(with = "MessageSince::<8>")]
         reason: String,
     },
+    /// The write was delayed, and could have undone a later one (rule P22).
+    #[error("the key was written again while this write was delayed for {waited_ms} ms; nothing was changed")]
+    Overtaken {
+        /// Its age when it was refused.
+        #[serde(with = "MessageSince::<8>")]
+        waited_ms: u32,
+    },
 }
 
 /// Zero responses usually means that the coordinator knew too few replicas were up, and sent no requests.
@@ -280,7 +287,7 @@ impl Failure {
             Self::DeadlinePassed { .. } => ErrorCode::DeadlinePassed,
             Self::StoreFailed { .. } => ErrorCode::StoreFailed,
             Self::Full { .. } => ErrorCode::Full,
-            Self::Busy { .. } => ErrorCode::Busy,
+            Self::Busy { .. } | Self::Overtaken { .. } => ErrorCode::Busy,
             Self::Stopping { .. } => ErrorCode::Stopping,
             Self::Conflict { .. } | Self::NotStaged { is_conflict: true, .. } => ErrorCode::Conflict,
             Self::Refused { .. } | Self::NotStaged { is_conflict: false, .. } => ErrorCode::Refused,

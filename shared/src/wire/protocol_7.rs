@@ -62,6 +62,7 @@ fn to_text(failure: &Failure) -> Failure {
         {
             Failure::Busy { node: format!("{node}: {text}"), cause: None }
         }
+        Failure::Overtaken { .. } => to_text(&Failure::busy("the coordinator", BusyCause::Late)),
         other => other.clone(),
     }
 }

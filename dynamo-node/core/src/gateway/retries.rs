@@ -47,7 +47,8 @@ impl Retries {
     /// Builds the next attempt, with the remaining time as its timeout.
     pub fn request(&self, left_ms: u64) -> Request {
         let mut request = self.request.clone();
-        request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
+        request.shorten_to(u32::try_from(left_ms).unwrap_or(u32::MAX));
+        request.options.repeats_rounds = true;
         request
     }
 

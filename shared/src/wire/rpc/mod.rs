@@ -13,7 +13,7 @@ use crate::wire::client::{Get, Got, Put, Written};
 use crate::wire::conditional::UpdateTrace;
 use crate::wire::conflict::Circumstances;
 use crate::wire::inspect::Inspection;
-use crate::wire::protocol::Never;
+use crate::wire::protocol::{InfoSince, Never};
 use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
 use crate::wire::update::{Update, Updated};
@@ -43,6 +43,13 @@ impl Request {
     pub fn new(id: RequestId, sent_ms: u64, timeout_ms: u32, verb: Verb) -> Self {
         Self { id, sent_ms, timeout_ms, verb, sent_once: Vec::new(), options: Options::default() }
     }
+
+    /// Accounts for a wait, after which this much of the timeout is left.
+    pub fn shorten_to(&mut self, left_ms: u32) {
+        let waited_ms = self.timeout_ms.saturating_sub(left_ms);
+        self.options.age_ms = self.options.age_ms.saturating_add(waited_ms);
+        self.timeout_ms = left_ms;
+    }
 }
 
 /// Modifiers of a [`Request`].
@@ -60,7 +67,17 @@ pub struct Options {
     pub reads_collections: bool,
     /// The sender has given up on a put's first coordinator, so the next one must not wait for that node again.
     pub has_failed_over: bool,
+    /// How long ago a node first received the command, over all queues, hops and attempts. See [`LATE_MS`].
+    #[serde(with = "InfoSince::<8>")]
+    pub age_ms: u32,
+    /// The sender also handles [`Answer::Outranked`] in response to [`Stamping::Above`].
+    #[serde(with = "InfoSince::<8>")]
+    pub repeats_rounds: bool,
 }
+
+/// A write of this age is *late*. It must not undo one that began this long after it (rule P22). The promise to users is
+/// half a second, which leaves the rest for differences between the nodes' clocks.
+pub const LATE_MS: u64 = 400;
 
 impl From<Stamping> for Options {
     fn from(stamping: Stamping) -> Self {
@@ -80,7 +97,7 @@ pub enum Stamping {
     Coordinator,
     /// First round: at this time, in Unix microseconds. The answer may be [`Answer::Outranked`].
     At(u64),
-    /// Second and last round: above this stamp.
+    /// Second round: above this stamp. It is the last, unless the key has changed its coordinator meanwhile.
     Above(Rank),
     /// Rewrites an existing version. It replaces the versions that its context covers, and nothing newer.
     Backdated(Origin),

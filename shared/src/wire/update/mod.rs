@@ -15,6 +15,7 @@ use crate::id::BucketId;
 use crate::key::{Key, Value};
 use crate::level::Durability;
 use crate::wire::client::{Got, Sibling};
+use crate::wire::protocol::InfoSince;
 use crate::wire::types::{Collection, DataType};
 pub use operation::{Expiry, Operation, SetCondition, TtlCondition};
 pub use output::{OperationError, Output};
@@ -65,6 +66,9 @@ pub struct Convergent {
     pub strict: Option<bool>,
     /// The durability that a replica must reach before it acknowledges.
     pub durability: Option<Durability>,
+    /// Its results must be exact, so a majority of the owners has to take part. A bucket with a lower R waives that.
+    #[serde(with = "InfoSince::<8>")]
+    pub needs_majority: bool,
 }
 
 impl Update {
