@@ -1,8 +1,7 @@
 //! Estimates the base round-trip time to one peer: the distance, without queueing.
 //!
-//! It is the lowest time measured since the last outage, which load cannot raise. QUIC's own minimum includes the delay of an
-//! acknowledgement, which alone would make a link look far, so such a link is also timed with probes. A route that has become
-//! longer shows as a whole minute without a sample near that minimum.
+//! The transport estimates it for each connection. That can include the delay of an acknowledgement, which alone would make a
+//! link look far, so such a link is also timed with probes.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -20,11 +19,10 @@ const SETTLE_SECONDS: usize = 2;
 /// A high round-trip time is unlikely within one zone, so it needs more samples.
 const SETTLE_SECONDS_IN_ZONE: usize = 30;
 
-/// The route is longer if every sample in the window exceeds the minimum by this much.
-const ROUTE_CHANGE_MIN: Duration = Duration::from_millis(25);
-const WINDOW_SECONDS: usize = 60;
+/// The number of echoes that are remembered.
+const ECHOES_MAX: usize = 30;
 
-/// Probes per second until the window is full; then one.
+/// Probes per second until there are that many echoes; then one.
 const FIRST_PROBES: usize = 4;
 const PROBE_BYTES: usize = 16;
 const PROBE_TIMEOUT: Duration = Duration::from_millis(900);
@@ -34,38 +32,43 @@ pub(super) struct Distance {
     /// The current estimate, which is kept across outages.
     base: Option<Duration>,
     reported: Option<Duration>,
-    lowest: Option<Duration>,
-    /// The lowest sample of each second, the latest first.
-    window: VecDeque<Duration>,
+    /// Whether the connections' estimate is far.
+    looks_far: bool,
+    /// The seconds since the last outage, or since the link began to look far.
+    seconds: usize,
+    /// The fastest echo of each second while the link looks far, the latest first.
+    echoes: VecDeque<Duration>,
     probes: JoinSet<Option<Duration>>,
 }
 
 impl Distance {
-    /// Takes one second's reading of QUIC's minimum and smoothed times; `None` during an outage.
-    pub(super) fn measure(&mut self, reading: Option<(Duration, Duration)>) {
+    /// Takes one second's reading of the connections' estimate; `None` during an outage.
+    pub(super) fn measure(&mut self, reading: Option<Duration>) {
         let echo = std::iter::from_fn(|| self.probes.try_join_next()).flatten().flatten().min();
-        let Some((minimum, smoothed)) = reading else {
-            self.lowest = None;
-            return self.window.clear();
-        };
-        let sample = echo.map_or(smoothed, |echo| echo.min(smoothed));
-        let lowest = self.lowest.unwrap_or(minimum).min(minimum).min(sample);
-        self.lowest = Some(lowest);
-        self.window.push_front(sample);
-        self.window.truncate(WINDOW_SECONDS);
-        let recent = self.window.iter().copied().min().unwrap_or(sample);
-        self.base = match self.window.len() {
-            WINDOW_SECONDS if recent > lowest + ROUTE_CHANGE_MIN => Some(recent),
-            SETTLE_SECONDS.. => Some(lowest),
-            _ => self.base.map(|base| base.min(lowest)),
+        let looked_far = std::mem::replace(&mut self.looks_far, reading >= Some(FAR));
+        if reading.is_none() || (self.looks_far && !looked_far) {
+            self.seconds = 0;
+        }
+        if !self.looks_far {
+            self.echoes.clear();
+        } else if let Some(echo) = echo {
+            self.echoes.push_front(echo);
+            self.echoes.truncate(ECHOES_MAX);
+        }
+        let Some(reading) = reading else { return };
+        self.seconds += 1;
+        let lowest = self.echoes.iter().copied().fold(reading, Duration::min);
+        self.base = if self.seconds >= SETTLE_SECONDS {
+            Some(lowest)
+        } else {
+            self.base.map(|base| base.min(lowest))
         };
     }
 
     /// Starts probes, unless the link is known to be near.
     pub(super) fn probe(&mut self, endpoint: &Endpoint, address: SocketAddr) {
-        let Some((lowest, &latest)) = self.lowest.zip(self.window.front()) else { return };
-        if (lowest >= FAR || latest > lowest + ROUTE_CHANGE_MIN) && self.probes.is_empty() {
-            let count = if self.window.len() < WINDOW_SECONDS { FIRST_PROBES } else { 1 };
+        if self.looks_far && self.probes.is_empty() {
+            let count = if self.echoes.len() < ECHOES_MAX { FIRST_PROBES } else { 1 };
             self.probes.spawn(fastest_echo(endpoint.clone(), address, count));
         }
     }
@@ -77,8 +80,7 @@ impl Distance {
     /// The estimate for the core, if it has changed since the last call.
     pub(super) fn take_new_us(&mut self, is_in_zone: impl FnOnce() -> bool) -> Option<u64> {
         let has_risen = self.base > self.reported;
-        if self.base == self.reported
-            || (has_risen && self.window.len() < SETTLE_SECONDS_IN_ZONE && is_in_zone())
+        if self.base == self.reported || (has_risen && self.seconds < SETTLE_SECONDS_IN_ZONE && is_in_zone())
         {
             return None;
         }
@@ -105,49 +107,58 @@ async fn fastest_echo(endpoint: Endpoint, address: SocketAddr, count: usize) -> 
 mod tests {
     use super::*;
 
-    fn second(distance: &mut Distance, is_in_zone: bool, minimum_ms: u64, smoothed_ms: u64) -> Option<u64> {
-        distance.measure(Some((Duration::from_millis(minimum_ms), Duration::from_millis(smoothed_ms))));
+    fn second(distance: &mut Distance, is_in_zone: bool, reading_ms: u64) -> Option<u64> {
+        distance.measure(Some(Duration::from_millis(reading_ms)));
         distance.take_new_us(|| is_in_zone).map(|us| us / 1_000)
     }
 
+    async fn second_with_echo(distance: &mut Distance, reading_ms: u64, echo_ms: u64) {
+        let probe = distance.probes.spawn(async move { Some(Duration::from_millis(echo_ms)) });
+        while !probe.is_finished() {
+            tokio::task::yield_now().await;
+        }
+        second(distance, false, reading_ms);
+    }
+
     #[test]
-    fn neither_a_slow_handshake_nor_load_looks_like_distance() {
+    fn a_slow_handshake_does_not_look_like_distance() {
         let distance = &mut Distance::default();
-        assert_eq!([40, 1].map(|minimum_ms| second(distance, false, minimum_ms, 40)), [None, Some(1)]);
-        assert!((0..600).all(|at| second(distance, false, 1, if at % 50 == 0 { 20 } else { 90 }).is_none()));
-        distance.measure(None);
+        assert_eq!([40, 1].map(|reading_ms| second(distance, false, reading_ms)), [None, Some(1)]);
         assert_eq!(
-            (second(distance, false, 40, 40), distance.base_us()),
-            (None, Some(1_000)),
+            [40, 1].map(|reading_ms| second(distance, false, reading_ms)),
+            [None, None],
             "a new connection"
         );
+        distance.measure(None);
+        assert_eq!((second(distance, false, 40), distance.base_us()), (None, Some(1_000)), "after an outage");
     }
 
     #[tokio::test]
     async fn fast_probe_overrides_delayed_acks() {
         let distance = &mut Distance::default();
-        distance.probes.spawn(async { Some(Duration::from_millis(1)) });
-        while !distance.probes.is_empty() {
-            tokio::task::yield_now().await;
-            second(distance, false, 6, 8);
+        second(distance, false, 6);
+        for at in 0..4 * ECHOES_MAX {
+            second_with_echo(distance, 6, if at % 10 == 0 { 1 } else { 40 }).await;
+            assert_eq!(distance.base_us(), Some(1_000));
         }
-        (0..2 * WINDOW_SECONDS).for_each(|_| _ = second(distance, false, 6, 8));
-        assert_eq!(distance.base_us(), Some(1_000));
     }
 
     #[test]
     fn distance_within_a_zone_takes_longer_to_count() {
         let distance = &mut Distance::default();
-        assert!((1..SETTLE_SECONDS_IN_ZONE).all(|_| second(distance, true, 80, 82).is_none()));
-        assert_eq!(second(distance, true, 80, 82), Some(80));
+        assert!((1..SETTLE_SECONDS_IN_ZONE).all(|_| second(distance, true, 80).is_none()));
+        assert_eq!(second(distance, true, 80), Some(80));
     }
 
-    #[test]
-    fn a_longer_route_is_noticed_after_a_minute_and_a_shorter_one_at_once() {
+    #[tokio::test]
+    async fn probes_follow_a_longer_route_but_not_a_queue() {
         let distance = &mut Distance::default();
-        assert_eq!([82, 82].map(|smoothed_ms| second(distance, false, 80, smoothed_ms)), [None, Some(80)]);
-        assert!((1..WINDOW_SECONDS).all(|_| second(distance, false, 80, 200).is_none()));
-        assert_eq!(second(distance, false, 80, 200), Some(200));
-        assert_eq!(second(distance, false, 80, 85), Some(80));
+        for (reading_ms, echo_ms, expected_ms) in [(85, 80, 80), (85, 200, 85), (205, 200, 200)] {
+            for _ in 0..ECHOES_MAX {
+                second_with_echo(distance, reading_ms, echo_ms).await;
+            }
+            assert_eq!(distance.base_us(), Some(expected_ms * 1_000));
+        }
+        assert_eq!(second(distance, false, 85), Some(85), "a shorter route");
     }
 }

@@ -234,12 +234,9 @@ impl Peers {
             let connections = self.connection(node).into_iter().chain(self.incoming.get(&node));
             let paths: Vec<_> = connections.map(Connection::path).collect();
             let Some(peer) = self.table.get_mut(&node) else { continue };
-            let minimum = paths.iter().map(|path| path.min_rtt);
-            let smoothed = paths.iter().map(|path| path.rtt);
+            let base_rtt = paths.iter().map(|path| path.base_rtt).min();
             // QUIC's round-trip estimates do not update during an outage.
-            let round_trips =
-                if liveness == Liveness::Down { None } else { minimum.min().zip(smoothed.min()) };
-            peer.distance.measure(round_trips);
+            peer.distance.measure(if liveness == Liveness::Down { None } else { base_rtt });
             peer.distance.probe(&self.endpoint, *peer.address.borrow());
             peer.backlog.end_second(liveness == Liveness::Up);
             let has_loss = peer.quality.count(paths, liveness == Liveness::Down);

@@ -90,7 +90,7 @@ impl Client {
             })?;
         let connections =
             seeds.initial.iter().filter_map(|&seed| dispatcher.pool.standing(seed, Plane::Client));
-        let seed_rtt = connections.map(|connection| connection.path().min_rtt).min();
+        let seed_rtt = connections.map(|connection| connection.path().base_rtt).min();
         dispatcher.distances.set_seed(seed_rtt.unwrap_or_default());
         let preferred = zone_from_environment().map_err(failed)?;
         let site = if !has_local_quorums {

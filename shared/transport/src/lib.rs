@@ -13,6 +13,7 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 #![warn(missing_docs)]
 
+mod base_rtt;
 mod congestion;
 pub mod error;
 mod link;

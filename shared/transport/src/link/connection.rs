@@ -14,6 +14,7 @@ use dynamo_types::wire::frame::Kind;
 use dynamo_types::wire::{Plane, Protocol};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::congestion::base_rtt;
 use crate::error::LinkError;
 use crate::link::admission::peer_certificate;
 use crate::link::batch::MessageBatch;
@@ -48,8 +49,8 @@ pub struct PathStats {
     pub mtu: u16,
     /// UDP payload sent, MTU discovery included.
     pub sent_bytes: u64,
-    /// The lowest round-trip time ever measured. It includes the peer's delay in acknowledging.
-    pub min_rtt: Duration,
+    /// The round-trip time without queueing. It can include the peer's delay in acknowledging.
+    pub base_rtt: Duration,
     /// The smoothed round-trip time, which includes queueing.
     pub rtt: Duration,
     /// Messages, or batches of them, that expired before they could be sent.
@@ -208,7 +209,7 @@ impl Connection {
             lost: path.lost_packets,
             mtu: path.current_mtu,
             sent_bytes: udp_tx.bytes,
-            min_rtt: path.min_rtt,
+            base_rtt: base_rtt(&self.link().quinn),
             rtt: path.rtt,
             expired: LaneId::ALL.iter().map(|&id| self.link().lane(id).expired.load(Relaxed)).sum(),
         }

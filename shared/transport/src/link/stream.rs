@@ -16,6 +16,7 @@ use dynamo_types::wire::frame::{FrameDecoder, NotAFrame, PAYLOAD_BYTES_MAX};
 use quinn::{ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, WriteError};
 use tokio::time::Instant;
 
+use crate::congestion::base_rtt;
 use crate::link::closing::Close;
 use crate::link::lane::{LaneId, Outgoing};
 use crate::link::receipts::{self, RECEIPT_BYTES};
@@ -226,10 +227,11 @@ async fn write_yielding(
     let mut limit = |path: &quinn::PathStats| {
         let request_bytes =
             [LaneId::Quick, LaneId::Values, LaneId::Bulk].map(|id| link.lane(id).written()).iter().sum();
-        let quinn::PathStats { rtt, min_rtt, cwnd: congestion_window, congestion_events, .. } = *path;
+        let quinn::PathStats { rtt, cwnd: congestion_window, congestion_events, .. } = *path;
+        let base_rtt = base_rtt(&link.quinn);
         yielding.window(
             Instant::now(),
-            Reading { rtt, min_rtt, congestion_window, congestion_events, request_bytes },
+            Reading { rtt, base_rtt, congestion_window, congestion_events, request_bytes },
         )
     };
     for chunk in chunks {

@@ -24,7 +24,7 @@ const WINDOW_MIN: u64 = 2 * RECEIPT_BYTES;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Reading {
     pub(crate) rtt: Duration,
-    pub(crate) min_rtt: Duration,
+    pub(crate) base_rtt: Duration,
     pub(crate) congestion_window: u64,
     pub(crate) congestion_events: u64,
     /// The bytes written in the other lanes.
@@ -58,12 +58,12 @@ impl Yielding {
         self.window.unwrap_or(u64::MAX)
     }
 
-    fn adjust(&mut self, now: Instant, Reading { rtt, min_rtt, congestion_window, .. }: Reading) {
+    fn adjust(&mut self, now: Instant, Reading { rtt, base_rtt, congestion_window, .. }: Reading) {
         let is_within = |at: Option<Instant>, memory| at.is_some_and(|at| now - at < memory);
-        let applies = min_rtt >= Duration::from_micros(FAR_RTT_US)
+        let applies = base_rtt >= Duration::from_micros(FAR_RTT_US)
             && is_within(self.lost_at, LOSS_MEMORY)
             && is_within(self.requested_at, REQUEST_MEMORY);
-        let is_queueing = rtt > min_rtt + (min_rtt / 4).max(Duration::from_millis(10));
+        let is_queueing = rtt > base_rtt + (base_rtt / 4).max(Duration::from_millis(10));
         self.window = match self.window {
             _ if !applies => None,
             window if is_queueing => {
@@ -84,11 +84,11 @@ mod tests {
     fn window(rtt_ms: u64, congestion_events: u64, request_bytes_per_step: u64) -> u64 {
         let mut yielding = Yielding::default();
         let start = Instant::now();
-        let [rtt, min_rtt] = [rtt_ms, 80].map(Duration::from_millis);
+        let [rtt, base_rtt] = [rtt_ms, 80].map(Duration::from_millis);
         let windows = (0..1_000).map(|step| {
             let request_bytes = step * request_bytes_per_step;
             let reading =
-                Reading { rtt, min_rtt, congestion_window: 400_000, congestion_events, request_bytes };
+                Reading { rtt, base_rtt, congestion_window: 400_000, congestion_events, request_bytes };
             yielding.window(start + Duration::from_millis(10 * step), reading)
         });
         windows.fold(0, |_, window| window)
