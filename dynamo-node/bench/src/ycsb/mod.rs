@@ -52,12 +52,12 @@ pub(crate) struct Options {
     /// A directory with another dynamo-node and dynamo-ctl to compare with.
     #[arg(long, value_name = "DIR")]
     before: Option<PathBuf>,
-    /// Include Cassandra 5 from this installation or directory of jars, and pause and kill a replica of it and of Dynamo.
+    /// Include Cassandra 5 from this installation or directory of jars.
     ///
     /// Needs Java 17, 12 GiB of memory, and a build with `--features cassandra`.
     #[arg(long, value_name = "DIR", conflicts_with = "only_dynamo")]
     cassandra: Option<PathBuf>,
-    /// Skip etcd and Redis, and without --chart also the fixed rates.
+    /// Skip etcd, Redis and the turns with a failed replica, and without --chart also the fixed rates.
     #[arg(long)]
     only_dynamo: bool,
     /// Give Dynamo's nodes the threads of a machine with this many processors [default: this machine's].
@@ -165,7 +165,7 @@ impl Run<'_> {
                 self.rounds(&mut clusters, 1, MIXES[0], Some(self.rate(load))).await?;
             }
         }
-        if options.cassandra.is_some() {
+        if !options.only_dynamo {
             clusters.retain(|cluster| cluster.kind != Kind::Other);
             for cluster in &mut clusters {
                 let mix = Mix { get_percent: MIXES[0], keys: options.keys };
