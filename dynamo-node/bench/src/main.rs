@@ -99,8 +99,8 @@ enum Command {
     /// Measure errors and latency while one node is impaired, and bursts of writes on narrow links. Needs cc.
     ///
     /// Each fault starts under load. Each row is 40 requests per second, timed from when they were due. Redis clients use
-    /// the healthy nodes, and the Rust client chooses among all. Updates are DEL, INCR, HSET and SET NX, and count from 5 s
-    /// into the fault. The Rust client is the one in this program, whatever --programs says.
+    /// the healthy nodes, and the Rust client chooses among all. Updates are DEL, INCR, HSET and SET NX. A write that may
+    /// have been applied counts as unknown. The Rust client is the one in this program, whatever --programs says.
     Faults(faults::Options),
     /// The process that `ycsb` starts as a control.
     #[command(name = ycsb::control::SUBCOMMAND, hide = true)]

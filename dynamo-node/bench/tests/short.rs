@@ -91,7 +91,7 @@ fn a_fault_and_a_burst_account_for_every_request() {
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{stderr}\n{stdout}");
     for client in ["Redis", "Rust"] {
-        for counts in ["GET | 240 | 0", "SET | 240", "updates | 40"] {
+        for counts in ["GET | 240 | 0 | 0", "SET | 240", "updates | 240"] {
             assert!(stdout.contains(&format!("| delay | {client} | {counts} |")), "{stdout}");
         }
     }

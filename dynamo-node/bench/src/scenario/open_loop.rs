@@ -1,10 +1,12 @@
 //! Requests and faults that keep to a schedule, however slowly the cluster responds.
 
 use std::cell::RefCell;
+use std::io;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::time::Duration;
 
+use dynamo_client::{ClientError, Outcome, TypedError};
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -17,11 +19,16 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// A longer delay of the benchmark itself is reported.
 const LAG_MAX: Duration = Duration::from_millis(50);
 
+/// The codes in Redis replies to writes that may have been applied.
+const UNKNOWN_CODES: [&str; 2] = ["[outcome-unknown]", "[no-majority]"];
+
 pub(super) struct Sample {
     pub(super) due: Instant,
     /// From when the request was due.
     pub(super) latency: Duration,
     pub(super) error: Option<String>,
+    /// Whether the error leaves it open that a write was applied.
+    pub(super) is_unknown: bool,
     /// How late the request was sent.
     lag: Duration,
 }
@@ -40,10 +47,24 @@ pub(super) async fn send<F: Future<Output = Result<(), BoxError>>>(
         sleep_until(due).await;
         let lag = due.elapsed();
         let result = timeout(REQUEST_TIMEOUT, Box::pin(request(number))).await;
-        let error = result.unwrap_or_else(|_| Err("no reply".into())).err().map(|error| error.to_string());
-        Sample { due, latency: due.elapsed(), error, lag }
+        let no_reply = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "no reply").into());
+        let error = result.unwrap_or_else(no_reply).err();
+        let is_unknown = error.as_ref().is_some_and(has_unknown_outcome);
+        Sample { due, latency: due.elapsed(), error: error.map(|error| error.to_string()), is_unknown, lag }
     }))
     .await
+}
+
+/// For errors of the Rust client and of a Redis connection.
+fn has_unknown_outcome(error: &BoxError) -> bool {
+    if let Some(error) = error.downcast_ref::<ClientError>() {
+        return error.outcome() == Outcome::Unknown;
+    }
+    if let Some(error) = error.downcast_ref::<TypedError>() {
+        return error.outcome() == Outcome::Unknown;
+    }
+    let message = error.to_string();
+    error.is::<io::Error>() || UNKNOWN_CODES.iter().any(|code| message.contains(code))
 }
 
 /// Holds what `begin` returns for `length` in every `interval`.

@@ -1,6 +1,7 @@
 //! A Redis primary and two replicas, which all sync every write. A put waits for one replica, and gets go to
 //! the primary.
 
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
@@ -105,7 +106,9 @@ impl WorkerSession {
         let mut pending = 1_usize;
         while pending > 0 {
             let mut line = String::new();
-            self.stream.read_line(&mut line).await?;
+            if self.stream.read_line(&mut line).await? == 0 {
+                return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed").into());
+            }
             pending -= 1;
             if let Some(length) = line.strip_prefix('*') {
                 pending += length.trim_end().parse::<usize>()?;
@@ -185,7 +188,9 @@ impl WorkerSession {
 
     async fn reply(&mut self) -> Result<Reply, BoxError> {
         let mut line = String::new();
-        self.stream.read_line(&mut line).await?;
+        if self.stream.read_line(&mut line).await? == 0 {
+            return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed").into());
+        }
         let reply = reply(line.trim_end())?;
         if let Reply::Value(Some(bytes)) = reply {
             // Skip the value and its CRLF.

@@ -18,9 +18,6 @@ use crate::system::dev::DevCluster;
 const BATCH: u32 = 180;
 const LENGTH: Duration = Duration::from_secs(10);
 
-/// The error codes that say that nothing was written. Any other error counts as an unknown outcome.
-const REFUSALS: [&str; 3] = ["[busy]", "[quorum-not-met]", "[deadline-passed]"];
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Burst {
     /// 180 SETs of 50 kB at once, on idle links of 20 Mbit/s.
@@ -67,9 +64,8 @@ impl Burst {
         let times = (0..count).map(|number| began + LENGTH * (number - number % at_once) / count);
         let (paused, samples) = tokio::join!(self.pause(&cluster, began..began + LENGTH), send(times, write));
         paused?;
-        let errors = samples.iter().filter_map(|sample| sample.error.as_ref());
-        let (refused, unknown): (Vec<_>, Vec<_>) =
-            errors.partition(|error| REFUSALS.iter().any(|code| error.contains(code)));
+        let failed = samples.iter().filter(|sample| sample.error.is_some());
+        let (unknown, refused): (Vec<_>, Vec<_>) = failed.partition(|sample| sample.is_unknown);
         row(&[
             name.to_owned(),
             format!("{count} of {kilobytes} kB"),

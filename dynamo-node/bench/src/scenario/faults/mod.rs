@@ -22,15 +22,12 @@ use tokio::time::Instant;
 use self::bursts::Burst;
 use self::fault::{Fault, Lan};
 use self::requests::{Class, Clients, STREAMS};
-use super::open_loop::{self, Sample, slowest};
+use super::open_loop::{self, slowest};
 use crate::BoxError;
 use crate::options::Locations;
 use crate::report::{begin_table, machine, print_line, row};
 
 const OBJECTIVE: Duration = Duration::from_millis(300);
-
-/// An update cannot be sent twice, so it meets the objective only once the fault has been detected.
-const UPDATES_COUNT_AFTER: Duration = Duration::from_secs(5);
 
 /// The time between two requests of one row.
 const INTERVAL: Duration = Duration::from_millis(25);
@@ -47,19 +44,19 @@ pub(crate) struct Options {
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=9))]
     nodes: u8,
     /// How long each fault lasts.
-    #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = |text: &str| at_least(6, text))]
+    #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = length)]
     duration: Duration,
     /// How long the load runs before each fault or burst.
-    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = |text: &str| at_least(1, text))]
+    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = length)]
     warm_up: Duration,
     #[command(flatten)]
     locations: Locations,
 }
 
-fn at_least(seconds: u64, text: &str) -> Result<Duration, String> {
+fn length(text: &str) -> Result<Duration, String> {
     let duration = quantity::duration(text).map_err(|error| error.to_string())?;
-    let allowed = Duration::from_secs(seconds)..=Duration::from_mins(30);
-    if allowed.contains(&duration) { Ok(duration) } else { Err(format!("it must be from {seconds}s to 30m")) }
+    let allowed = Duration::from_secs(1)..=Duration::from_mins(30);
+    if allowed.contains(&duration) { Ok(duration) } else { Err("it must be from 1s to 30m".to_owned()) }
 }
 
 pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
@@ -71,7 +68,7 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
     if !faults.is_empty() {
         begin_table(
             &format!("One of {} nodes has a fault for {:?}", options.nodes, options.duration),
-            &["fault", "client", "class", "requests", "errors", "over 300 ms", "slowest"],
+            &["fault", "client", "class", "requests", "unknown", "other errors", "over 300 ms", "slowest"],
         );
     }
     let mut notes = Vec::new();
@@ -104,8 +101,7 @@ async fn measure_fault(options: &Options, fault: Fault) -> Result<Vec<String>, B
     let streams = STREAMS.into_iter().zip(0..).map(async |((interface, class), position)| {
         let times = open_loop::every(INTERVAL, began + stagger * position..period.end);
         let mut samples = open_loop::send(times, |number| clients.send(interface, class, number)).await;
-        let grace = if class == Class::Update { UPDATES_COUNT_AFTER } else { Duration::ZERO };
-        samples.retain(|sample| sample.due >= period.start + grace);
+        samples.retain(|sample| sample.due >= period.start);
         samples
     });
     let (impaired, streams) = tokio::join!(lan.impair(fault, period.clone()), join_all(streams));
@@ -113,18 +109,19 @@ async fn measure_fault(options: &Options, fault: Fault) -> Result<Vec<String>, B
     let mut notes = Vec::new();
     for ((interface, class), samples) in STREAMS.iter().zip(&streams) {
         let labels = [name(&fault), format!("{interface:?}"), class.name().to_owned()];
-        let error = samples.iter().find_map(|sample| sample.error.as_ref());
-        notes.extend(error.map(|error| format!("{}: the first error is: {error}", labels.join(", "))));
-        row(&[labels.as_slice(), &figures(samples)].concat());
+        let failed = samples.iter().filter(|sample| sample.error.is_some());
+        let (unknown, others): (Vec<_>, Vec<_>) =
+            failed.partition(|sample| sample.is_unknown && *class != Class::Get);
+        for (kind, failed) in [("unknown outcome", &unknown), ("other error", &others)] {
+            let error = failed.iter().find_map(|sample| sample.error.as_ref());
+            notes.extend(error.map(|error| format!("{}: the first {kind} is: {error}", labels.join(", "))));
+        }
+        let late = samples.iter().filter(|sample| sample.latency > OBJECTIVE).count();
+        let counts = [samples.len(), unknown.len(), others.len(), late].map(|count| count.to_string());
+        row(&[labels.as_slice(), &counts, &[slowest(samples)]].concat());
     }
     notes.extend(open_loop::lag_note(&name(&fault), streams.iter().flatten()));
     Ok(notes)
-}
-
-fn figures(samples: &[Sample]) -> [String; 4] {
-    let errors = samples.iter().filter(|sample| sample.error.is_some()).count();
-    let late = samples.iter().filter(|sample| sample.latency > OBJECTIVE).count();
-    [samples.len().to_string(), errors.to_string(), late.to_string(), slowest(samples)]
 }
 
 fn name(case: &impl ValueEnum) -> String {
