@@ -30,7 +30,8 @@ use crate::world::{Access, World};
 /// Clients change keys this often, so that a key rests long enough for its tombstone to be purged.
 const KEY_PERIOD_US: u64 = 7_000_000;
 
-const TIMEOUT_US: u64 = 1_200_000;
+const TIMEOUT_MS: u32 = 1_200;
+const TIMEOUT_US: u64 = TIMEOUT_MS as u64 * 1_000;
 
 /// Operation n sets a TTL of n such units. They are so long that the number can be read back whatever the clocks do.
 const TTL_UNIT_MS: u64 = 1 << 44;
@@ -233,14 +234,15 @@ impl Commands {
         update.allows_resets = true;
         let id = RequestId(world.rng.draw_u128());
         let now_ms = cluster_time(world, operation.machine);
-        let retries = Retries::new(Request::new(id, now_ms, 0, Verb::Update(update)));
+        let retries = Retries::new(Request::new(id, now_ms, TIMEOUT_MS, Verb::Update(update)));
         self.attempt(world, Running { operation, retries, call: None });
     }
 
     fn read(&mut self, world: &mut World, operation: Operation) {
         let r = world.at_least(Access::Read, 2);
         let get = Get { bucket: LWW, key: key_of(operation.key), r, strict: Some(true) };
-        let request = Request::new(RequestId(0), skewed_time(world, operation.machine), 0, Verb::Get(get));
+        let request =
+            Request::new(RequestId(0), skewed_time(world, operation.machine), TIMEOUT_MS, Verb::Get(get));
         self.attempt(world, Running { operation, retries: Retries::new(request), call: None });
     }
 
@@ -269,7 +271,7 @@ impl Commands {
         // Writes are ordered only if their quorums overlap (rule P5).
         let w = world.at_least(Access::Write, world.scale().n() / 2 + 1);
         let put = Put { w, strict: Some(true), ..mutation.into_put(LWW, key_of(operation.key)) };
-        let mut request = Request::new(RequestId(world.rng.draw_u128()), now_ms, 0, Verb::Put(put));
+        let mut request = Request::new(RequestId(world.rng.draw_u128()), now_ms, TIMEOUT_MS, Verb::Put(put));
         request.options.stamping = stamping;
         self.attempt(world, Running { operation, retries: Retries::new(request), call: None });
     }

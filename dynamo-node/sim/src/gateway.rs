@@ -14,7 +14,7 @@ use dynamo_types::id::RequestId;
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::{Get, Put};
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
-use dynamo_types::wire::update::{Expiry, Operation, SetCondition, Update};
+use dynamo_types::wire::update::{Convergent, Expiry, Operation, SetCondition, Update};
 
 use crate::commands::cluster_time;
 use crate::event::Alarm;
@@ -22,7 +22,7 @@ use crate::setup::LWW;
 use crate::world::World;
 
 /// How long a request may take, with its retries.
-const TIMEOUT_MS: u32 = 5_000;
+pub(crate) const TIMEOUT_MS: u32 = 5_000;
 pub(crate) const TIMEOUT_US: u64 = TIMEOUT_MS as u64 * 1_000;
 
 /// A Redis command.
@@ -128,10 +128,18 @@ impl Sent {
                 Operation::Set { value, expiry, condition: SetCondition::Always, returns_old: true }
             }
         };
-        let mut update = Update::new(bucket, key, vec![operation]).or_convergent();
+        let mut convergent = Convergent::default();
+        convergent.needs_majority = needs_majority(&operation);
+        let mut update = Update::new(bucket, key, vec![operation]);
+        update.convergent = Some(convergent);
         update.allows_resets = self.kind == Kind::Del && bucket == LWW;
         Verb::Update(update)
     }
+}
+
+/// Whether the Redis gateway asks for a majority, because the reply to this operation must be exact.
+pub(crate) fn needs_majority(operation: &Operation) -> bool {
+    matches!(operation, Operation::Increment(_) | Operation::IncrementField(..) | Operation::Delete)
 }
 
 /// The gateways of all nodes.

@@ -11,7 +11,7 @@
 //! | [`workload`], [`client_workload`], [`history`] | clients and their history |
 //! | [`conditional`] | clients of conditional writes |
 //! | [`typed`] | clients of counters, sets and maps |
-//! | [`races`] | clients that mix all kinds of writes on a healthy cluster |
+//! | [`races`] | clients that mix all kinds of writes, beside maintenance or outages |
 //! | [`gateway`], [`gray`] | clients whose latency is checked, and one impaired node |
 //! | [`administrators`] | concurrent ring changes |
 //! | [`check`] | safety checks on the history |

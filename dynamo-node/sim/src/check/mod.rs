@@ -47,7 +47,7 @@ pub enum Check {
     Linearizable,
     /// In an ordinary bucket, plain requests and updates see each other's acknowledged writes.
     MixedWrites,
-    /// On a healthy cluster, all writes of a last-writer-wins key and its final state match one serial order.
+    /// With at most one node impaired, the writes that a majority of a key's owners acknowledged match one serial order.
     OneOrder,
     /// A version never names two writes, even after a purge.
     UniqueVersions,
@@ -144,7 +144,7 @@ pub enum Check {
     UpdateLatency,
     /// No coordinator starts a write after its request's deadline.
     Deadline,
-    /// A write never replaces one that began after its deadline.
+    /// A write never undoes an acknowledged one that began over half a second later (P22).
     Undone,
     /// Coordination does not keep moving to and from an impaired node.
     Flapping,

@@ -30,7 +30,8 @@ pub use profile::{BucketKind, Profile, Usage};
 const CLIENTS_MAX: usize = 6;
 
 /// Below the time for which simulated clusters keep request ids (rule P9).
-const TIMEOUT_US: u64 = 1_200_000;
+const TIMEOUT_MS: u32 = 1_200;
+const TIMEOUT_US: u64 = TIMEOUT_MS as u64 * 1_000;
 
 #[derive(Debug)]
 struct Client {
@@ -128,7 +129,7 @@ impl Clients {
         let machine = world.rng.pick(&members);
         let verb = history.begin(world, history.bucket_id(world)?, form, action);
         let mut request =
-            Request::new(RequestId(world.rng.draw_u128()), skewed_time(world, machine), 0, verb);
+            Request::new(RequestId(world.rng.draw_u128()), skewed_time(world, machine), TIMEOUT_MS, verb);
         // A put may also leave its stamp to the coordinator.
         if form == Form::Plain && (history.bucket != BucketKind::Linearizable || world.rng.chance(500)) {
             request.options.stamping = Stamping::At(request.sent_ms * 1_000);

@@ -1,14 +1,13 @@
 //! Gray failures: one node is impaired in any way short of stopping, and clients of the others must not notice.
 
 pub(crate) mod load;
-mod symptom;
+pub(crate) mod symptom;
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
 use self::symptom::{Direction, Links, Symptom};
-use crate::disk::Lag;
 use crate::rng::Rng;
 use crate::world::World;
 
@@ -91,18 +90,7 @@ impl Profile {
             world.trace.line(now_us, Some(victim), || {
                 format!("has {symptom} for {} ms", (period.end - now_us) / 1_000)
             });
-            let lag = |ms| Lag { by_us: ms * 1_000, until_us: period.end };
-            let disk = &mut world.machine_mut(victim).disk;
-            match *symptom {
-                Symptom::Pause => world.freeze(victim, period.end - now_us),
-                Symptom::SlowReads(ms) => disk.read_lag = lag(ms),
-                Symptom::SlowReadsAndMerges(ms) => {
-                    disk.read_lag = lag(ms);
-                    disk.merge_lag = lag(ms);
-                }
-                Symptom::SlowSyncs(ms) => disk.sync_lag = lag(ms),
-                _ => symptom.impair(victim, world.machines.len(), &mut impairments),
-            }
+            symptom.show(world, victim, period.end, &mut impairments);
         }
         world.impair(impairments);
     }

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::disk::Lag;
 use crate::rng::Rng;
-use crate::world::Impairment;
+use crate::world::{Impairment, World};
 
 /// Longer than any fault.
 const HUNG_MS: u64 = 60_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Direction {
+pub(crate) enum Direction {
     In,
     Out,
     Both,
@@ -18,15 +19,15 @@ pub(super) enum Direction {
 
 /// Some links of the impaired node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Links {
+pub(crate) struct Links {
     /// `None` for all peers.
-    pub(super) peer: Option<usize>,
-    pub(super) direction: Direction,
+    pub(crate) peer: Option<usize>,
+    pub(crate) direction: Direction,
 }
 
 /// Times are in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Symptom {
+pub(crate) enum Symptom {
     Delay(Links, u64),
     /// In percent of the packets.
     Loss(Links, u64),
@@ -44,7 +45,7 @@ pub(super) enum Symptom {
 
 impl Symptom {
     /// `peer` is for a symptom of a single link.
-    pub(super) fn draw(peer: usize, rng: &mut Rng) -> Self {
+    pub(crate) fn draw(peer: usize, rng: &mut Rng) -> Self {
         use Direction::{Both, In, Out};
         let links = Links { peer: None, direction: rng.pick(&[In, Out, Both, Both]) };
         let disk_ms = rng.pick(&[20, 50, 100, 200, 400, 900, 3_000, HUNG_MS]);
@@ -65,8 +66,29 @@ impl Symptom {
         }
     }
 
-    /// Adds a symptom of the network to the impairments, which are by sender and receiver.
-    pub(super) fn impair(self, victim: usize, nodes: usize, all: &mut BTreeMap<(usize, usize), Impairment>) {
+    /// Starts a symptom of the machine, or adds one of the network to the impairments, which are by sender and receiver.
+    pub(crate) fn show(
+        self,
+        world: &mut World,
+        victim: usize,
+        until_us: u64,
+        impairments: &mut BTreeMap<(usize, usize), Impairment>,
+    ) {
+        let lag = |ms| Lag { by_us: ms * 1_000, until_us };
+        let disk = &mut world.machine_mut(victim).disk;
+        match self {
+            Self::Pause => world.freeze(victim, until_us - world.now_us),
+            Self::SlowReads(ms) => disk.read_lag = lag(ms),
+            Self::SlowReadsAndMerges(ms) => {
+                disk.read_lag = lag(ms);
+                disk.merge_lag = lag(ms);
+            }
+            Self::SlowSyncs(ms) => disk.sync_lag = lag(ms),
+            _ => self.impair(victim, world.machines.len(), impairments),
+        }
+    }
+
+    fn impair(self, victim: usize, nodes: usize, all: &mut BTreeMap<(usize, usize), Impairment>) {
         let mut change = |links: Links, change: &dyn Fn(&mut Impairment)| {
             for peer in
                 (0..nodes).filter(|&peer| peer != victim && links.peer.is_none_or(|only| only == peer))

@@ -82,7 +82,7 @@ impl Options {
             typed.aimed_per_mille = 700;
         }
         let plain = &mut self.client_workload;
-        plain.races = self.presets.races || focus == 2;
+        plain.races = self.presets.races || self.presets.failover || focus == 2;
         if self.presets.conditional || self.presets.typed || plain.races || focus < 4 {
             plain.think_ms *= 4;
         }
@@ -100,7 +100,7 @@ impl Options {
         let density = rng.pick(&[50, 100, 200, 450]);
         let mut classes: Vec<Class> = Class::COMMON.into_iter().chain(Class::OTHERS).collect();
         classes.retain(|_| rng.chance(density));
-        classes.extend(self.presets.gray.then_some(Class::Gray));
+        classes.extend((self.presets.gray || self.presets.failover).then_some(Class::Gray));
         classes.extend(self.presets.overload.then_some(Class::Burst));
         classes.extend((rng.chance(150) || self.presets.disaster).then_some(Class::Disaster));
         self.classes = classes;

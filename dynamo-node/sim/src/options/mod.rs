@@ -30,7 +30,7 @@ pub struct Options {
     pub conditional: Option<Profile>,
     /// The clients of counters, sets and maps, if there are any.
     pub typed: Option<typed::Profile>,
-    /// Races on a healthy cluster. They replace all other clients, faults and administrators.
+    /// Races beside maintenance or outages. They replace all other clients, faults and administrators.
     pub races: Option<crate::races::Profile>,
     /// Steady load and one overload. It replaces all other clients, faults and administrators.
     pub overload: Option<Overload>,
@@ -66,10 +66,12 @@ impl Options {
     pub fn draw(seed: u64, presets: Presets) -> Self {
         let rng = &mut Rng::new(seed ^ 0x0d15_7a9c);
         let kind = rng.below(100);
-        let is_open = !(presets.races || presets.overload || presets.gray);
+        let is_open = !(presets.races || presets.failover || presets.overload || presets.gray);
         let has_sites = presets.sites || rng.chance(150);
         let mut options = if presets.need_faults() {
             Self::with_faults(seed, presets, rng)
+        } else if presets.failover {
+            Self::with_failover(seed)
         } else if presets.races || (is_open && kind < 15) {
             if has_sites {
                 Self::with_races_in_sites(seed, rng.pick(&sites::LAYOUTS), rng.pick(&[500, 40_000]))
@@ -157,6 +159,10 @@ impl Options {
             return self;
         }
         if let Some(profile) = &mut self.races {
+            if profile.outages > 0 {
+                profile.outages *= 3;
+                return self;
+            }
             *profile = crate::races::Profile::draw(rng.between(4, 10), &mut rng);
             self.setup.delay_max_us = rng.pick(&[900, 5_000, 10_000]);
             self.setup.disk_slowness = rng.pick(&[1, 1, 3]);

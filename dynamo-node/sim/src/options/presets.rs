@@ -27,6 +27,9 @@ pub struct Presets {
     /// Race writes on few keys. Alone, it keeps the cluster healthy and checks that they have one order.
     #[arg(long)]
     pub races: bool,
+    /// Race writes while one node at a time fails. Alone, it checks their order, and that none takes effect late.
+    #[arg(long)]
+    pub failover: bool,
     /// Overload each seed. Alone, it adds no other fault and checks that service returns.
     #[arg(long)]
     pub overload: bool,
@@ -41,14 +44,14 @@ pub struct Presets {
 impl Presets {
     /// Whether they ask for more than a run that checks order or latency allows.
     pub(super) fn need_faults(self) -> bool {
-        let promises = u8::from(self.races) + u8::from(self.overload) + u8::from(self.gray);
+        let promises = [self.races, self.failover, self.overload, self.gray].map(u8::from).iter().sum::<u8>();
         self.conditional
             || self.typed
             || self.zones
             || self.replicas
             || self.disaster
             || promises > 1
-            || (self.gray && self.sites)
+            || ((self.gray || self.failover) && self.sites)
     }
 
     /// Whether they leave every draw open.
@@ -68,6 +71,7 @@ impl fmt::Display for Presets {
             (self.replicas, "replicas"),
             (self.sites, "sites"),
             (self.races, "races"),
+            (self.failover, "failover"),
             (self.overload, "overload"),
             (self.gray, "gray"),
             (self.disaster, "disaster"),

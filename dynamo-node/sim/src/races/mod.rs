@@ -1,64 +1,86 @@
-//! Clients that race plain, convergent and conditional writes on last-writer-wins keys of a healthy cluster.
+//! Clients that race plain, convergent and conditional writes on a few keys.
 //!
 //! In each race a few clients send a few requests to one key, each through a random node and with the
-//! default quorums. A get then shows the result, and the next race begins.
+//! default quorums. A get then shows the result. In a run with outages, a client that times out moves to another
+//! node, and its request keeps running.
 
 mod choice;
+mod outage;
 mod profile;
+mod sending;
+mod service;
 
 use std::collections::BTreeMap;
 
-use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::effect::Reply;
-use dynamo_core::interface::input::Input;
 use dynamo_core::record::row::Row;
 use dynamo_types::error::Failure;
 use dynamo_types::id::RequestId;
 use dynamo_types::key::Key;
 use dynamo_types::token::PartitionId;
-use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
-use dynamo_types::wire::update::Operation;
+use dynamo_types::wire::rpc::Answer;
 
-use crate::check::Check;
-use crate::commands::{cluster_time, skewed_time};
+use self::sending::{Progress, Sending};
 use crate::event::Alarm;
 use crate::setup::LWW;
-use crate::typed::{Command, Entry, Quorums, Response, Shape};
+use crate::typed::{Command, Entry, Quorums, Response};
 use crate::world::World;
+use crate::world::exemptions::fallbacks;
 
+pub(crate) use choice::Mix;
+pub(crate) use outage::Outage;
 pub use profile::{Maintenance, Profile};
 
-/// No race begins on a key with more requests, since the search for an order takes 64 at most.
+/// No race begins on a key with more requests.
 const REQUESTS_MAX: usize = 40;
 
-const TIMEOUT_US: u64 = 5_000_000;
+/// The search for an order takes 64 requests, and the last is the final get.
+const SEARCHED_MAX: usize = 63;
+
+/// No race begins on a key with more open or unknown writes, since the search is exponential in them.
+const UNKNOWN_MAX: usize = 4;
 
 /// A key and all its requests, in the order in which they began.
 #[derive(Debug)]
 pub(crate) struct RacedKey {
     pub(crate) row: Row,
+    pub(crate) mix: Mix,
     pub(crate) entries: Vec<Entry>,
-    shape: Shape,
+    /// The id of each entry.
+    pub(crate) ids: Vec<RequestId>,
+    meets_outages: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// It sends this many requests after the current one.
+    Racer(u64),
+    /// It reads the result of a race.
+    Reader,
+    /// It reads after the replicas have converged.
+    FinalReader,
+    /// It has given up, and only its request remains.
+    Gone,
 }
 
 #[derive(Debug)]
 struct Client {
     key: usize,
-    /// How many requests follow. `None` for the get after a race.
-    left: Option<u64>,
+    role: Role,
     request: Option<Sending>,
+    /// When it gives up on that request.
+    timeout_us: u64,
+    /// The machine on which it last timed out.
+    avoids: Option<usize>,
+    /// The command that it sends again.
+    repeats: Option<Command>,
 }
 
-#[derive(Debug)]
-struct Sending {
-    /// Its position in the key's history.
-    entry: usize,
-    machine: usize,
-    deadline_us: u64,
-    retries: Retries,
-    /// `None` during a pause.
-    call: Option<CallId>,
+impl Client {
+    fn new(key: usize, role: Role) -> Self {
+        Self { key, role, request: None, timeout_us: u64::MAX, avoids: None, repeats: None }
+    }
 }
 
 /// The clients and their histories.
@@ -67,10 +89,13 @@ pub(crate) struct Clients {
     pub(crate) keys: Vec<RacedKey>,
     /// A machine that takes no new requests, because it is stopping or not ready yet.
     pub(crate) closed: Option<usize>,
+    /// The machine of the current outage. Its requests may fail.
+    pub(crate) impaired: Option<usize>,
     /// The key that is being raced in each partition.
     current: BTreeMap<PartitionId, usize>,
     is_racing: bool,
-    has_true_time: bool,
+    may_expire: bool,
+    has_outages: bool,
     /// Keyed by the alarm that each client waits for.
     running: BTreeMap<u64, Client>,
     alarms: u64,
@@ -78,7 +103,9 @@ pub(crate) struct Clients {
 
 impl Clients {
     pub(crate) fn new(world: &mut World, profile: &Profile) -> Self {
-        let mut clients = Self { has_true_time: profile.skew_ms == 0, ..Self::default() };
+        let has_outages = profile.outages > 0;
+        let may_expire = profile.skew_ms == 0 && !has_outages;
+        let mut clients = Self { may_expire, has_outages, ..Self::default() };
         for partition in world.current_state().partitions.iter().take(profile.keys).collect::<Vec<_>>() {
             clients.add_key(world, partition);
         }
@@ -113,17 +140,27 @@ impl Clients {
         self.is_racing = false;
     }
 
+    /// Begins one race in a partition, even if earlier ones are stuck.
+    pub(crate) fn race_in(&mut self, world: &mut World, partition: PartitionId) {
+        if let Some(&key) = self.current.get(&partition) {
+            self.race(world, key);
+        }
+    }
+
     /// Reads every key once more.
     pub(crate) fn read_all(&mut self, world: &mut World) {
-        (0..self.keys.len()).for_each(|key| self.think(world, key, None));
+        (0..self.keys.len()).for_each(|key| self.think(world, Client::new(key, Role::FinalReader)));
     }
 
     pub(crate) fn alarm(&mut self, world: &mut World, alarm: u64) {
-        let Some(client) = self.running.remove(&alarm) else { return };
-        match &client.request {
+        let Some(mut client) = self.running.remove(&alarm) else { return };
+        match &mut client.request {
             None => self.begin(world, client),
-            Some(Sending { call: None, .. }) => self.attempt(world, client),
-            Some(_) => self.answered(world, client, Err(Failure::OutcomeUnknown { needed: 1, reached: 0 })),
+            Some(_) if client.timeout_us <= world.now_us => self.time_out(world, client),
+            Some(sending) => {
+                let progress = sending.wake(world);
+                self.advance(world, client, progress);
+            }
         }
     }
 
@@ -131,8 +168,11 @@ impl Clients {
         let awaits =
             |client: &Client| client.request.as_ref().is_some_and(|sending| sending.call == Some(call));
         let waiting = self.running.extract_if(.., |_, client| awaits(client)).next();
-        if let (Some((_, client)), Reply::Client(response)) = (waiting, reply) {
-            self.answered(world, client, response.result.clone());
+        if let (Some((_, mut client)), Reply::Client(response)) = (waiting, reply)
+            && let Some(sending) = &mut client.request
+        {
+            let progress = sending.on_response(world, response.clone());
+            self.advance(world, client, progress);
         }
     }
 
@@ -142,128 +182,125 @@ impl Clients {
 
     fn add_key(&mut self, world: &mut World, partition: PartitionId) -> usize {
         let key = self.keys.len();
+        let (bucket, mix) = choice::key(self.has_outages, &mut world.rng);
         let partitions = world.current_state().partitions;
         let row = (0..u32::MAX)
-            .map(|suffix| Row::new(LWW, Key::new(format!("race-{key}-{suffix}")).expect("a short key")))
+            .map(|suffix| Row::new(bucket, Key::new(format!("race-{key}-{suffix}")).expect("a short key")))
             .find(|row| partitions.of(row.token()) == partition)
             .expect("a key in every partition");
-        let shape = world.rng.pick(&[Shape::Counter, Shape::Counter, Shape::Counter, Shape::Set, Shape::Map]);
-        self.keys.push(RacedKey { row, entries: Vec::new(), shape });
+        if self.has_outages && bucket == LWW {
+            world.authors.watch(row.clone());
+        }
+        let meets_outages = self.has_outages;
+        self.keys.push(RacedKey { row, mix, entries: Vec::new(), ids: Vec::new(), meets_outages });
         self.current.insert(partition, key);
         key
     }
 
     fn race(&mut self, world: &mut World, mut key: usize) {
-        if let Some(full) = self.keys.get(key).filter(|key| key.entries.len() > REQUESTS_MAX) {
-            let partition = world.current_state().partitions.of(full.row.token());
+        let Some(RacedKey { row, entries, .. }) = self.keys.get(key) else { return };
+        let unknown = entries.iter().filter(|entry| entry.is_unknown_write()).count();
+        // Further races would overwrite whatever a late write does.
+        let is_left_alone = unknown > 0 && world.rng.chance(300);
+        if entries.len() > REQUESTS_MAX || unknown > UNKNOWN_MAX || is_left_alone {
+            let partition = world.current_state().partitions.of(row.token());
             key = self.add_key(world, partition);
         }
         for _ in 0..world.rng.between(2, 4) {
             let left = world.rng.pick(&[0, 0, 1, 3]);
-            self.think(world, key, Some(left));
+            self.think(world, Client::new(key, Role::Racer(left)));
         }
     }
 
     fn begin(&mut self, world: &mut World, mut client: Client) {
-        let Some(RacedKey { row, entries, shape }) = self.keys.get_mut(client.key) else { return };
-        let command = match client.left {
-            Some(_) => choice::command(entries, *shape, self.has_true_time, &mut world.rng),
-            None => Command::Get,
+        let Some(key) = self.keys.get_mut(client.key) else { return };
+        if key.entries.len() >= SEARCHED_MAX && client.role != Role::FinalReader {
+            return;
+        }
+        let command = match (client.repeats.take(), client.role) {
+            (Some(command), _) => command,
+            (None, Role::Racer(_)) => choice::command(&key.entries, key.mix, self.may_expire, &mut world.rng),
+            (None, _) => Command::Get,
         };
         let mut machines = world.members_in(0);
-        machines
-            .retain(|&at| Some(at) != self.closed && serves(world, at) && !world.machine(at).is_departing);
+        machines.retain(|&at| ![self.closed, client.avoids].contains(&Some(at)));
+        machines.retain(|&at| serves(world, at) && !world.machine(at).is_departing);
         let machine = world.rng.pick(&machines);
-        // The model must know when a TTL starts.
-        let is_skewed = matches!(command, Command::Put { ttl_ms: None, .. });
-        let sent_ms = if is_skewed { skewed_time(world, machine) } else { cluster_time(world, machine) };
-        let mut verb = command.verb(row, entries, [None; 2], None);
-        if let Verb::Update(update) = &mut verb {
-            update.allows_resets = update.convergent.is_some()
-                && matches!(update.operations.as_slice(), [only] if only.is_plain_write() || matches!(only, Operation::Expire(..)));
-        }
-        let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb);
-        request.options.reads_collections = true;
-        if matches!(command, Command::Put { .. }) {
-            request.options.stamping = Stamping::At(sent_ms * 1_000);
-        }
-        let deadline_us = world.now_us + TIMEOUT_US;
-        let retries = Retries::new(request);
-        client.request = Some(Sending { entry: entries.len(), machine, deadline_us, retries, call: None });
+        let mut sending = Sending::new(world, key, &command, machine);
         let quorums = Quorums { r: world.scale().r(), w: world.scale().w(), is_strict: false };
-        entries.push(Entry::new(command, quorums, world.now_us));
-        self.attempt(world, client);
+        let is_final = client.role == Role::FinalReader;
+        key.entries.push(Entry { is_final, ..Entry::new(command, quorums, world.now_us) });
+        key.ids.push(sending.id);
+        if self.has_outages && matches!(client.role, Role::Racer(_)) {
+            client.timeout_us = world.now_us + world.rng.pick(&[500_000, 520_000, 1_000_000, 2_000_000]);
+        }
+        let progress = sending.wake(world);
+        self.advance(world, Client { request: Some(sending), ..client }, progress);
     }
 
-    fn attempt(&mut self, world: &mut World, mut client: Client) {
-        let Client { key, request: Some(sending), .. } = &mut client else { return };
-        let entry = sending.entry;
-        let machine = sending.machine;
-        let left_ms = sending.left_ms(world);
-        let request = sending.retries.request(left_ms);
-        world.trace.line(world.now_us, Some(machine), || format!("race-{key} request {entry}: {request:?}"));
-        sending.call = Some(world.ask(machine, |call| Input::Client(call, request)));
-        self.wait(world, (left_ms + 50) * 1_000, client);
+    /// The client moves to another node, where it usually repeats its command, and sends another.
+    fn time_out(&mut self, world: &mut World, client: Client) {
+        let Client { key, role: Role::Racer(left), request: Some(sending), .. } = client else { return };
+        world.coverage.count("racing client timed out");
+        let entry = self.keys.get(key).and_then(|key| key.entries.get(sending.entry));
+        let repeats = if world.rng.chance(750) { entry.map(|entry| entry.command.clone()) } else { None };
+        let role = Role::Racer(left.max(repeats.is_some().into()));
+        self.think(world, Client { avoids: Some(sending.machine), repeats, ..Client::new(key, role) });
+        if !sending.is_lost(world) {
+            let gone = Client { request: Some(sending), ..Client::new(key, Role::Gone) };
+            self.advance(world, gone, Progress::Open);
+        }
     }
 
-    fn answered(&mut self, world: &mut World, mut client: Client, result: Result<Answer, Failure>) {
-        let Client { key, left, request: Some(ref mut sending) } = client else { return };
-        let position = sending.entry;
-        world.trace.line(world.now_us, None, || format!("race-{key} request {position}: {result:?}"));
-        let result = match sending.retries.next(result, sending.left_ms(world)) {
-            Next::Again(pause_ms) => {
-                sending.call = None;
-                return self.wait(world, pause_ms * 1_000, client);
+    fn advance(&mut self, world: &mut World, client: Client, progress: Progress) {
+        let Client { key, role, request: Some(sending), timeout_us, avoids, .. } = &client else { return };
+        let Progress::Done(result) = progress else {
+            let for_us = sending.wake_us.min(*timeout_us).saturating_sub(world.now_us);
+            return self.wait(world, for_us, client);
+        };
+        self.record(world, *key, sending, result);
+        match *role {
+            Role::Racer(left @ 1..) => {
+                self.think(world, Client { avoids: *avoids, ..Client::new(*key, Role::Racer(left - 1)) });
             }
-            Next::Done(result) => result,
-        };
-        if let Err(failure) = &result
-            && !sending.may_fail(world, failure)
-        {
-            let what = format!("race-{key} request {position} failed in a healthy cluster: {failure}");
-            world.pending_violations.push((Check::Service, what));
-        }
-        let Some(entry) = self.keys.get_mut(key).and_then(|key| key.entries.get_mut(position)) else {
-            return;
-        };
-        entry.response = Response::of(result);
-        if !matches!(entry.response, Response::Unknown) {
-            entry.ended_us = world.now_us;
-        }
-        match left {
-            Some(left @ 1..) => self.think(world, key, Some(left - 1)),
-            Some(0) if !self.is_in_use(key) => self.think(world, key, None),
-            None if self.is_racing => self.race(world, key),
+            Role::Racer(0) | Role::Gone if !self.is_in_use(*key) => {
+                self.think(world, Client::new(*key, Role::Reader));
+            }
+            Role::Reader if self.is_racing => self.race(world, *key),
             _ => {}
         }
     }
 
-    fn think(&mut self, world: &mut World, key: usize, left: Option<u64>) {
+    fn record(&mut self, world: &mut World, key: usize, sending: &Sending, result: Result<Answer, Failure>) {
+        let Some(RacedKey { row, entries, .. }) = self.keys.get_mut(key) else { return };
+        let Some(entry) = entries.get_mut(sending.entry) else { return };
+        let is_healthy = serves(world, sending.machine) && self.impaired != Some(sending.machine);
+        if is_healthy
+            && let Some((check, what)) = service::judge(world, row, entry, &result, self.has_outages)
+        {
+            let node = sending.machine + 1;
+            let what = format!("{} request {} through the healthy n{node} {what}", row.key(), sending.entry);
+            world.pending_violations.push((check, what));
+        }
+        if self.has_outages && row.bucket() == LWW && fallbacks::have_acknowledged(world, &result) {
+            return world.coverage.count("raced put acknowledged by a fallback");
+        }
+        entry.response = Response::of(result);
+        if !matches!(entry.response, Response::Unknown) {
+            entry.ended_us = world.now_us;
+        }
+    }
+
+    fn think(&mut self, world: &mut World, client: Client) {
         let longest_us = world.rng.pick(&[10, 4_000]);
         let think_us = world.rng.between(1, longest_us);
-        self.wait(world, think_us, Client { key, left, request: None });
+        self.wait(world, think_us, client);
     }
 
     fn wait(&mut self, world: &mut World, for_us: u64, client: Client) {
         self.alarms += 1;
         self.running.insert(self.alarms, client);
         world.alarm(for_us, Alarm::Race(self.alarms));
-    }
-}
-
-impl Sending {
-    /// Whether a healthy cluster may fail it in this way.
-    fn may_fail(&self, world: &World, failure: &Failure) -> bool {
-        // A linearizable bucket refuses a put with a stale context.
-        let has_context = matches!(self.retries.request(0).verb, Verb::Put(put) if put.context.is_some());
-        let is_stale = has_context
-            && matches!(failure, Failure::Conflict { .. })
-            && world.current_state().is_linearizable(LWW);
-        is_stale || !serves(world, self.machine)
-    }
-
-    fn left_ms(&self, world: &World) -> u64 {
-        self.deadline_us.saturating_sub(world.now_us) / 1_000
     }
 }
 

@@ -1,4 +1,4 @@
-//! What happens to a healthy cluster while clients race.
+//! What happens to the cluster while clients race.
 
 use crate::rng::Rng;
 
@@ -28,6 +28,8 @@ pub enum Maintenance {
 pub struct Profile {
     /// The operations, in order.
     pub maintenance: Vec<Maintenance>,
+    /// How often one node is impaired afterwards.
+    pub outages: u64,
     /// How many keys are raced at a time.
     pub keys: usize,
     /// How far each wall clock may be off, in milliseconds.
@@ -57,6 +59,7 @@ impl Profile {
         ];
         Self {
             maintenance: (0..operations).map(|_| rng.pick(&kinds)).collect(),
+            outages: 0,
             keys: rng.pick(&[1, 2, 3]),
             skew_ms: rng.pick(&[0, 0, 5, 400, 20_000]),
         }

@@ -7,6 +7,7 @@ mod absence;
 mod batches;
 mod conditional;
 mod disaster;
+mod failover;
 mod faults;
 mod gray;
 mod histories;

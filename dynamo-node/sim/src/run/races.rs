@@ -1,4 +1,4 @@
-//! Runs planned maintenance as the manual describes it while clients race, and checks the order of their writes.
+//! Runs planned maintenance as the manual describes it, or outages, while clients race, and checks the order of their writes.
 
 use dynamo_core::durable::NodeIdentity;
 use dynamo_core::interface::effect::Reply;
@@ -33,20 +33,31 @@ impl Run {
         self.start_with_skew(profile.skew_ms);
         self.pause(3_000_000)?;
         self.races = Clients::new(&mut self.world, profile);
-        self.race_for(300_000)?;
+        if profile.outages == 0 {
+            self.race_for(300_000)?;
+        }
         for &operation in &profile.maintenance {
             self.world.trace.line(self.world.now_us, None, || format!("begins: {operation:?}"));
             self.maintain(operation)?;
             self.race_for(150_000)?;
         }
         self.races.pause();
+        let outages =
+            (0..profile.outages).map(|_| self.race_through_outage()).collect::<Result<Vec<_>, _>>()?;
         self.await_that("the races end", |run| Ok(run.races.is_idle()))?;
         self.converge()?;
         self.races.read_all(&mut self.world);
         self.await_that("all keys are read", |run| Ok(run.races.is_idle()))?;
-        let coverage = &mut self.world.coverage;
-        self.violations
-            .extend(self.races.keys.iter().find_map(|key| check_races(key, profile.skew_ms, coverage)));
+        for key in &self.races.keys {
+            if let Some(violation) = check_races(key, profile.skew_ms, &mut self.world)
+                && self.violations.iter().all(|before| before.check != violation.check)
+            {
+                self.violations.push(violation);
+            }
+        }
+        if let Some(last) = self.violations.last_mut() {
+            outages.iter().for_each(|line| last.message.extend(["\n", line]));
+        }
         Ok(())
     }
 
@@ -117,7 +128,7 @@ impl Run {
     }
 
     /// An owner of a raced key, usually the first.
-    fn target(&mut self) -> usize {
+    pub(super) fn target(&mut self) -> usize {
         let world = &mut self.world;
         let partition = world.rng.pick(&self.races.partitions());
         let rank = world.rng.pick(&[0, 0, 0, 0, 1, 2]);
@@ -145,9 +156,7 @@ impl Run {
         self.pause(away_us)?;
         self.race_for(50_000)?;
         self.world.start(machine);
-        self.await_status("the restarted node is ready", machine, |status| {
-            status.partitions_compared == status.partitions_owned
-        })?;
+        self.await_ready(machine)?;
         self.races.closed = None;
         // A real drain takes seconds, so the next node cannot stop before this one has connected to it.
         self.await_members(machine)
@@ -191,8 +200,14 @@ impl Run {
         }
     }
 
+    pub(super) fn await_ready(&mut self, machine: usize) -> Result<(), Violation> {
+        self.await_status("the restarted node is ready", machine, |status| {
+            status.partitions_compared == status.partitions_owned
+        })
+    }
+
     /// Waits until this node sees all others up. A restarted one can be ready before every peer has heard from it.
-    fn await_members(&mut self, machine: usize) -> Result<(), Violation> {
+    pub(super) fn await_members(&mut self, machine: usize) -> Result<(), Violation> {
         self.await_status("all members are up", machine, |status| {
             status.peers.iter().all(|peer| peer.liveness == Liveness::Up)
         })
@@ -210,7 +225,7 @@ impl Run {
         })
     }
 
-    fn await_that(
+    pub(super) fn await_that(
         &mut self,
         message: &str,
         holds: impl Fn(&mut Self) -> Result<bool, Violation>,

@@ -250,7 +250,8 @@ impl Clients {
         if let (Verb::Update(update), Usage::Sliding, Shape::Counter) = (&mut verb, key.usage, key.shape) {
             update.allows_resets = is_ordered(world, machine);
         }
-        let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb);
+        let timeout_ms = u32::try_from(timeout_us / 1_000).expect("a few seconds");
+        let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, timeout_ms, verb);
         request.options.reads_collections = true;
         if matches!(entry.command, Command::Put { .. }) {
             request.options.stamping = Stamping::At(sent_ms * 1_000);

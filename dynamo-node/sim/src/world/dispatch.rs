@@ -27,19 +27,20 @@ impl World {
         }
         if machine.frozen_until_us > self.now_us {
             let thaw_us = machine.frozen_until_us;
-            // The daemon starts no write that has waited through a long pause.
-            if let Local::Ask(input) = &mut what
-                && let Input::Client(_, request) | Input::Request(_, request, _) = &mut **input
-                && matches!(request.verb, Verb::Put(_) | Verb::Update(_))
-                && thaw_us - self.now_us >= LONG_PAUSE_MS * 1_000
-            {
-                request.timeout_ms = 0;
-            }
+            let is_long = thaw_us - self.now_us >= LONG_PAUSE_MS * 1_000;
             // Events keep their order only if they all wait for the same time.
             if machine.deferred_until_us <= self.now_us {
                 self.machine_mut(position).deferred_until_us = thaw_us;
             }
             let until_us = self.machine(position).deferred_until_us;
+            // The daemon counts the wait towards a write's age, and starts none after a long pause.
+            if let Local::Ask(input) = &mut what
+                && let Input::Client(_, request) | Input::Request(_, request, _) = &mut **input
+                && matches!(request.verb, Verb::Put(_) | Verb::Update(_))
+            {
+                let waited_ms = u32::try_from((until_us - self.now_us) / 1_000).unwrap_or(u32::MAX);
+                request.shorten_to(if is_long { 0 } else { request.timeout_ms.saturating_sub(waited_ms) });
+            }
             self.queue.push(until_us, Event::Local { machine: position, incarnation, what });
             return;
         }

@@ -4,6 +4,7 @@
 //! them.
 
 mod addressing;
+mod authors;
 mod catch_up;
 mod connections;
 mod consensus;
@@ -28,6 +29,7 @@ mod warnings;
 mod zones;
 
 pub(crate) use addressing::AddressBook;
+pub(crate) use authors::Authored;
 pub(crate) use catch_up::Snapshot;
 pub(crate) use exemptions::low_quorums::{Access, quorum_of};
 pub(crate) use losses::RowLosses;
@@ -106,6 +108,7 @@ pub struct World {
     pub(crate) lanes: lanes::Lanes,
     streams: streams::Streams,
     pub(crate) coordination: coordination::Coordination,
+    pub(crate) authors: authors::Authors,
     /// The latency of each open call from another zone, in microseconds.
     far_calls: BTreeMap<CallId, u64>,
     /// The source of all randomness.
@@ -195,6 +198,7 @@ impl World {
             lanes: lanes::Lanes::default(),
             streams: streams::Streams::default(),
             coordination: coordination::Coordination::default(),
+            authors: authors::Authors::default(),
             far_calls: BTreeMap::new(),
             rng,
             machines,

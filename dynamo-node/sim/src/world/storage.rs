@@ -92,6 +92,7 @@ impl World {
         let row = self.machine(position).disk.next_row(lane);
         let purged = self.machine(position).disk.before_purge(lane);
         let motion = self.machine(position).disk.before_vote(lane);
+        let coordinated = self.next_coordinated(position, lane);
         self.before_sweep(position, lane);
         let typed = self.before_typed(position, lane);
         let wall = self.machine(position).now(self.now_us).wall;
@@ -123,6 +124,11 @@ impl World {
                         self.note_motion(position, row, &motion);
                     }
                     self.check_visible(position, row);
+                    let record = match &outcome {
+                        Some(Outcome::Row(result)) => result.record.as_ref(),
+                        _ => None,
+                    };
+                    self.note_author(position, row, coordinated, record);
                     if let Some(pending) = typed {
                         let has_removed =
                             matches!(outcome, Some(Outcome::Row(WriteResult { removed: true, .. })));

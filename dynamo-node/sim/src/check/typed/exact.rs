@@ -1,5 +1,6 @@
 //! Searches for an order of a key's requests in which the reference model gives their responses.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use dynamo_types::wire::client::Sibling;
@@ -69,8 +70,21 @@ fn ttl_ms(entry: &Entry) -> Option<u64> {
 
 /// Until `clock_jumped_us`, each clock is off by `skew_ms` at most.
 pub(super) fn search(entries: &[Entry], clock_jumped_us: u64, skew_ms: u64, check: Check) -> Finding {
+    search_with(entries, &[], clock_jumped_us, skew_ms, check)
+}
+
+/// Like [`search`], but a request changes nothing once any of its `overtakers` is placed. They are positions, as bits.
+pub(super) fn search_with(
+    entries: &[Entry],
+    overtakers: &[u64],
+    clock_jumped_us: u64,
+    skew_ms: u64,
+    check: Check,
+) -> Finding {
     let matters = |(_, entry): &(usize, &Entry)| entry.is_acknowledged() || entry.is_unknown_write();
-    let requests: Vec<(usize, &Entry)> = entries.iter().enumerate().filter(matters).collect();
+    let mut requests: Vec<(usize, &Entry)> = entries.iter().enumerate().filter(matters).collect();
+    // The last is tried first. Most requests take effect in the order of their responses, and unknown ones never.
+    requests.sort_by_key(|(_, entry)| Reverse(entry.ended_us));
     // Each order is the set of requests that it has placed, as bits, and the state after them.
     let mut orders = vec![(0_u64, Model::default())];
     let mut visited = BTreeSet::new();
@@ -86,7 +100,10 @@ pub(super) fn search(entries: &[Entry], clock_jumped_us: u64, skew_ms: u64, chec
                 skew_ms,
                 expected: expected(entry, entries),
             };
-            let next = state.after(call).into_iter().map(|state| (placed | 1 << position, state));
+            let is_overtaken = overtakers.get(position).is_some_and(|bits| placed & bits != 0);
+            let mut states = state.after(call);
+            states.retain(|next| if *next == state { entry.is_acknowledged() } else { !is_overtaken });
+            let next = states.into_iter().map(|state| (placed | 1 << position, state));
             orders.extend(next.filter(|order| visited.insert(order.clone())));
         }
         if furthest.as_ref().is_none_or(|(_, entry, _)| entry.ended_us < due.ended_us) {

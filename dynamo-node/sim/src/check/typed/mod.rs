@@ -1,6 +1,7 @@
 //! Checks a key of the typed workload against what its usage guarantees (rule P18).
 
 mod exact;
+mod late;
 mod lock;
 mod merged;
 mod model;

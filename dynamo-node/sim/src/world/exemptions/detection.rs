@@ -10,6 +10,9 @@ pub(crate) const OBJECTIVE_US: u64 = 300_000;
 /// No request may take longer, even if it is the one in a thousand.
 pub(crate) const LATENCY_MAX_US: u64 = 1_000_000;
 
+/// An update with an unknown outcome is answered within a second, and the time that its messages take.
+pub(crate) const UNKNOWN_WITHIN_US: u64 = 1_100_000;
+
 const DETECTION_US: u64 = 5_000_000;
 
 /// Whether an update that began then may wait or fail. It began soon after the fault, or was running when that began.

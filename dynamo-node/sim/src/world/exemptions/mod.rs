@@ -7,6 +7,7 @@ pub(super) mod consensus;
 pub(crate) mod detection;
 pub(crate) mod duplicates;
 pub(crate) mod fallbacks;
+pub(crate) mod interrupted_writes;
 pub(crate) mod local_conditions;
 pub(crate) mod lost_copies;
 pub(super) mod low_quorums;

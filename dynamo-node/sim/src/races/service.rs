@@ -1,0 +1,41 @@
+//! Checks the service that a racing client gets from a healthy node.
+
+use dynamo_core::record::row::Row;
+use dynamo_types::error::{Failure, Outcome};
+use dynamo_types::wire::rpc::Answer;
+
+use crate::check::Check;
+use crate::typed::{Command, Entry};
+use crate::world::World;
+use crate::world::exemptions::detection::UNKNOWN_WITHIN_US;
+
+/// Describes what is wrong with a request that has just ended. Only an outage may fail an update.
+pub(super) fn judge(
+    world: &mut World,
+    row: &Row,
+    entry: &Entry,
+    result: &Result<Answer, Failure>,
+    has_outages: bool,
+) -> Option<(Check, String)> {
+    let may_be_interrupted = has_outages && matches!(entry.command, Command::Update { .. });
+    world.coverage.add("update sent beside an outage", may_be_interrupted.into());
+    let failure = result.as_ref().err()?;
+    let took_us = world.now_us - entry.began_us;
+    let what = format!("failed after {} ms: {:?} got {failure:?}", took_us / 1_000, entry.command);
+    // A linearizable bucket refuses a put with a stale context.
+    let has_context = matches!(entry.command, Command::Put { read: Some(_), .. });
+    match failure {
+        Failure::Conflict { .. } if has_context && world.current_state().is_linearizable(row.bucket()) => {
+            None
+        }
+        Failure::Overtaken { .. } if may_be_interrupted => {
+            world.coverage.count("update beside an outage was overtaken");
+            None
+        }
+        _ if may_be_interrupted && failure.outcome() == Outcome::Unknown => {
+            world.coverage.count("update beside an outage had an unknown outcome");
+            (took_us > UNKNOWN_WITHIN_US).then_some((Check::UpdateLatency, what))
+        }
+        _ => Some((Check::Service, what)),
+    }
+}
