@@ -26,6 +26,8 @@ pub struct Flaws {
     pub purges_over_leftovers: bool,
     /// The first owner purges tombstones on a timer, without coordination (rule P9).
     pub purges_on_a_timer: bool,
+    /// A resent put does not pin its request id (rule P3).
+    pub pins_nothing: bool,
     /// Stalled transfers restart with a fixed timeout instead of backing off.
     pub never_waits_longer: bool,
     /// A node ignores the clocks of the other members (rule P5).

@@ -29,6 +29,13 @@ pub(super) fn split(
     let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), options, .. } = batch else { return };
     let mut read_options = Options::default();
     read_options.reads_collections = options.reads_collections;
+    let write_options = |stamping| {
+        let mut write_options = options;
+        write_options.stamping = stamping;
+        // The node that the client has left need not be this item's coordinator.
+        write_options.has_failed_over = false;
+        write_options
+    };
     let mut replies = Vec::with_capacity(items.len());
     let arrived = Instant::now();
     for item in items {
@@ -36,7 +43,7 @@ pub(super) fn split(
         replies.push(reply);
         let (id, options, verb) = match item {
             BatchItem::Get(get) => (id, read_options, Verb::Get(get)),
-            BatchItem::Put(id, stamping, put) => (id, stamping.into(), Verb::Put(put)),
+            BatchItem::Put(id, stamping, put) => (id, write_options(stamping), Verb::Put(put)),
             _ => continue,
         };
         let Some(operation) = Operation::begin(meter, &verb, arrived) else { continue };

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{Boot, NodeId};
+use dynamo_types::wire::protocol::Protocol;
 use dynamo_types::wire::rpc::{Answer, Response};
 use dynamo_types::wire::status::Counters;
 
@@ -76,6 +77,8 @@ pub(crate) struct Context<'a> {
     /// The same, without the members that local quorums leave out.
     pub(crate) quorum_rtt_ms: u64,
     pub(crate) has_local_quorums: bool,
+    /// The protocol that every member supports.
+    pub(crate) cluster_protocol: Protocol,
     pub(crate) is_draining: bool,
     pub(crate) config: &'a Config,
     pub(crate) ids: &'a mut Ids,
@@ -216,6 +219,7 @@ impl Context<'_> {
         response.farthest_rtt_ms = u32::try_from(self.farthest_ms).unwrap_or(u32::MAX);
         response.is_draining = self.is_draining;
         response.has_local_quorums = self.has_local_quorums;
+        response.cluster_protocol = self.cluster_protocol;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         match caller {
             Caller::Client(call) => self.reply(call, Reply::Client(response)),

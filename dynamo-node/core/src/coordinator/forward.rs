@@ -13,6 +13,7 @@ use dynamo_types::wire::trace::Traced;
 
 use super::deadline::{deadline_of, left_ms};
 use super::order::POLL_MS;
+use super::resent::lacks_pin;
 use super::settings::{Overrides, Settings};
 use super::update::runs_in_rounds;
 use super::{Event, Step};
@@ -36,6 +37,8 @@ pub(super) struct Forward {
     current: Option<NodeId>,
     /// Whether an earlier attempt may have taken effect.
     may_be_applied: bool,
+    /// The last coordinator that was not told that the put is resent.
+    unmarked: Option<NodeId>,
     last_failure: Option<Failure>,
     /// The start time, if this is a put that takes turns on its key.
     queued_since: Option<Instant>,
@@ -69,6 +72,7 @@ impl Forward {
             asked: NodeSet::default(),
             current: None,
             may_be_applied: false,
+            unmarked: None,
             last_failure: None,
             queued_since: None,
             began: cx.now.monotonic,
@@ -107,6 +111,12 @@ impl Forward {
 
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.try_next(cx, view, op)
+    }
+
+    /// Goes on under a new operation id, because a coordinator drops a put that arrives twice.
+    pub(super) fn restart(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
+        let op = cx.ids.operation();
+        (op, self.try_next(cx, view, op))
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
@@ -202,6 +212,13 @@ impl Forward {
                 self.record_failure(failure);
                 self.fail(cx, view, response.is_final)
             }
+            // Another coordinator may hold a duplicate, so this one has to pin the id (rule P3).
+            Ok(_) if self.unmarked == Some(from) && lacks_pin(cx, view, &self.request) => {
+                self.may_be_applied = true;
+                self.unmarked = None;
+                self.candidates.extend(self.current.take().into_iter().chain([from]));
+                Step::Restart
+            }
             result => {
                 self.release_turns(cx, from);
                 if let Some(caller) = self.caller.take() {
@@ -264,6 +281,10 @@ impl Forward {
                 self.give_up(cx, view)
             };
         };
+        self.request.options.is_resent |= self.may_be_applied;
+        if !self.request.options.is_resent {
+            self.unmarked = Some(node);
+        }
         let mut request = self.request.clone();
         request.options.has_failed_over =
             self.current.replace(node).is_some_and(|last| !view.members.is_prompt(last));

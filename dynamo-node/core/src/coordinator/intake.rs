@@ -8,6 +8,7 @@ use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::rpc::Stamping;
 
 use super::ranking::stamp_of;
+use super::resent::needs_pin;
 use super::settings::Settings;
 use crate::context::Context;
 use crate::record::row::Row;
@@ -25,6 +26,8 @@ pub(super) struct RequestIdentity {
     pub(super) id: RequestId,
     pub(super) sent_ms: u64,
     pub(super) stamping: Stamping,
+    /// Set from the second attempt on.
+    pub(super) is_resent: bool,
 }
 
 /// The time at which expiry is evaluated: the earlier of cluster time and the client's clock, so that one
@@ -93,6 +96,7 @@ pub(super) fn write_of(
         stamp: stamp_of(cx, identity, policy, past.stamp),
         past,
         never_retried: Vec::new(),
+        is_resent: identity.is_resent && needs_pin(cx, view, policy),
         content: request.value.clone().map_or(Content::Tombstone, Content::Value),
         policy,
         expires,

@@ -30,6 +30,7 @@ mod ranking;
 pub(crate) mod reading;
 mod refusal;
 mod resend;
+mod resent;
 mod route;
 mod scan;
 mod settings;

@@ -74,7 +74,10 @@ impl Operation {
             },
             Self::Confirm(confirm) => confirm.on(cx, view, op, &event),
             Self::Scan(scan) => return scan.on(cx, view, event),
-            Self::Forward(forward) => forward.on(cx, view, op, event),
+            Self::Forward(forward) => match forward.on(cx, view, op, event) {
+                Step::Restart => return forward.restart(cx, view),
+                step => step,
+            },
             Self::Propose(proposer) => proposer.on(cx, view, event),
             Self::Converge(round) => return round.on(cx, view, op, event, acknowledgements),
             Self::Delegate(delegate) => delegate.on(cx, view, op, event),
@@ -130,7 +133,7 @@ pub(super) fn start(
         Verb::Put(asked) => {
             // A trace has no way to ask for a second round.
             let stamping = if params.log.is_enabled() { Stamping::Coordinator } else { options.stamping };
-            let identity = intake::RequestIdentity { id, sent_ms, stamping };
+            let identity = intake::RequestIdentity { id, sent_ms, stamping, is_resent: options.is_resent };
             let (put, step) = Put::start(cx, view, op, params, identity, &asked, never_retried)?;
             Ok((Operation::Put(put), step))
         }

@@ -49,6 +49,7 @@ impl Retries {
         let mut request = self.request.clone();
         request.shorten_to(u32::try_from(left_ms).unwrap_or(u32::MAX));
         request.options.repeats_rounds = true;
+        request.options.is_resent |= self.unknown.is_some();
         request
     }
 

@@ -133,6 +133,7 @@ impl ShardScope<'_> {
             farthest_ms: node.members.farthest_ms(),
             quorum_rtt_ms: node.members.quorum_rtt_ms(),
             has_local_quorums: node.metadata.as_ref().is_some_and(|metadata| metadata.state.local_quorums),
+            cluster_protocol: node.metadata.as_ref().map_or_default(|metadata| metadata.state.protocol),
             is_draining: node.members.is_draining(node.me.node),
             config: &node.config,
             ids,

@@ -4,7 +4,7 @@
 //! period. The index also lists records that have yet to expire, so a pass may span several rounds.
 
 use crate::record::row::Row;
-use crate::store::{Purgeable, Purged};
+use crate::store::Purgeable;
 use crate::time::Instant;
 
 /// A backlog of this many records is read again only a few times per grace period.
@@ -59,8 +59,8 @@ impl DeadRecords {
             || now >= self.previous_ended.plus_ms(grace_ms / PASSES_PER_GRACE_PERIOD)
     }
 
-    /// Records a page, and returns the rows that may be purged. Parts of records need no grace period: a
-    /// retry is recognised by the rest of the record, or has expired like its original.
+    /// Records a page, and returns the rows that may be purged. Siblings and clock entries need no grace
+    /// period: a retry is recognised by the rest of the record, or has expired like its original.
     pub(super) fn add_page(&mut self, page: GarbagePage, now: Instant, grace_ms: u64) -> Vec<Purgeable> {
         let GarbagePage { mut rows, next, tracked_max } = page;
         rows.retain(|purgeable| {
@@ -69,7 +69,7 @@ impl DeadRecords {
             let seen = at.and_then(|at| self.previous.get(at)).map_or(now, |&(_, seen)| seen);
             self.current.push((hash, seen));
             self.oldest.get_or_insert(seen);
-            now >= seen.plus_ms(grace_ms) || purgeable.what != Purged::Record
+            now >= seen.plus_ms(grace_ms) || !purgeable.what.needs_grace_period()
         });
         self.after = if self.current.len() < tracked_max { next } else { None };
         if self.after.is_none() {

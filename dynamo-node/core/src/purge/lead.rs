@@ -1,7 +1,7 @@
 //! Leads one round of tombstone collection in one partition.
 //!
 //! 1. All members are at the same epoch.
-//! 2. All owners hold identical copies of the records to purge.
+//! 2. All owners hold identical copies of the records to purge, or of the pins to release.
 //! 3. All members advance one epoch. The round aborts if any holds hints or an old copy of the partition.
 //! 4. All members advance another epoch.
 //! 5. The owners purge the records.
@@ -139,7 +139,8 @@ impl Lead {
     ) {
         let partition = self.partition;
         let limit = limit.min(cx.config.reap_rows.saturating_sub(self.rows.len()));
-        let query = StoreQuery::Garbage { arc: view.arc(partition), after, limit, wall: cx.now.wall };
+        let query =
+            StoreQuery::Garbage { partition, arc: view.arc(partition), after, limit, wall: cx.now.wall };
         cx.query(query, Pending::Purge(PurgeStep::Garbage { partition, limit }));
         self.stage = LeadState::Find;
         self.attempts = 0;

@@ -47,7 +47,7 @@ pub(super) fn ask(
                         let (records, entries) = match &what {
                             Purged::Record => (1, 0),
                             Purged::Entries(actors) => (0, actors.len() as u64),
-                            Purged::Siblings(_) | Purged::Expiry => (0, 0),
+                            Purged::Siblings(_) | Purged::Expiry | Purged::Pins(_) => (0, 0),
                         };
                         let kind = OpKind::Purge { hash, what, epoch };
                         let step = PurgeStep::Delete { records, entries };

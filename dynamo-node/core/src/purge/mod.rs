@@ -1,5 +1,5 @@
-//! Tombstone collection (rule P9). It also removes expired siblings and obsolete vector clock entries (rule
-//! P6).
+//! Tombstone collection (rule P9). It also removes expired siblings, obsolete vector clock entries (rule
+//! P6) and pins (rule P3).
 //!
 //! A tombstone is purged only when no older version can arrive. That takes every member, not just a timer, so
 //! an unreachable member blocks collection and is named in the status.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use byteview::ByteView;
 use dynamo_types::wire::NotAMessage;
-use dynamo_types::wire::protocol::{Protocol, decode_first, with_plain};
+use dynamo_types::wire::protocol::{Protocol, decode_first, encode_plain, with_plain};
 use serde::de::{DeserializeOwned, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -18,11 +18,20 @@ use super::{Record, RecordHash, Typed};
 const VOTES_TAG: u8 = 1;
 const TYPED_TAG: u8 = 2;
 const CROSS_SITE_TAG: u8 = 3;
+const PINS_TAG: u8 = 4;
 
 impl Record {
     /// Calls `read` with the canonical bytes.
     pub(super) fn with_canonical<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
-        let Self { clock, siblings, superseded, lww_floor, votes, typed } = self;
+        if self.pins.is_unused() {
+            return self.with_unpinned(read);
+        }
+        let pins = encode_plain(&(PINS_TAG, &self.pins));
+        self.with_unpinned(|front| read(&[front, &pins].concat()))
+    }
+
+    fn with_unpinned<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
+        let Self { clock, siblings, superseded, lww_floor, votes, typed, pins: _ } = self;
         let plain = (clock, siblings, superseded, lww_floor);
         match votes {
             None => with_typed(&plain, typed.as_deref(), read),
@@ -41,6 +50,9 @@ impl Record {
         }
         if let ([CROSS_SITE_TAG, part @ ..], Some(typed)) = (rest, &mut record.typed) {
             (Arc::make_mut(typed).cross_site, rest) = decode_first(Protocol::FIRST, "record", part)?;
+        }
+        if let [PINS_TAG, part @ ..] = rest {
+            (record.pins, rest) = decode_first(Protocol::FIRST, "record", part)?;
         }
         if rest.is_empty() {
             Ok(record)

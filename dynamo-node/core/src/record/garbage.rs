@@ -23,7 +23,7 @@ pub enum Garbage {
         /// When its last value expires. Zero if it has only tombstones.
         from: Timestamp,
     },
-    /// Obsolete vector clock entries.
+    /// Pins, or obsolete vector clock entries.
     Clock,
     /// Siblings that expire before the others, or a typed key with a deadline.
     Expired {
@@ -41,9 +41,10 @@ impl Record {
         };
         let is_long =
             self.clock.len() > SPARE_ENTRIES_MAX && self.spare_entries().count() > SPARE_ENTRIES_MAX;
+        let has_leftovers = is_long || !self.pins.is_empty();
         match self.dead_from() {
             // A value with a TTL may be renewed forever.
-            from if is_long && from != Some(Timestamp(0)) => Some(Garbage::Clock),
+            from if has_leftovers && from != Some(Timestamp(0)) => Some(Garbage::Clock),
             Some(from) if first.is_none_or(|first| first >= from) => Some(Garbage::Dead { from }),
             _ => first.map(|from| Garbage::Expired { from }),
         }

@@ -38,6 +38,7 @@ impl Record {
             self.merge_votes(votes);
             self.greater_of_same_dot(other)
         });
+        let replaced = self.replaced_pins(other);
         self.merge_typed(other);
         self.siblings
             .retain(|&dot, sibling| sibling.is_under_lww() || survives(dot, &other.clock, &other.siblings));
@@ -47,6 +48,10 @@ impl Record {
             .filter(|&(&dot, sibling)| sibling.is_under_lww() || !self.clock.contains(dot));
         self.siblings.extend(new.map(|(&dot, sibling)| (dot, sibling.clone())));
         self.siblings.extend(reused);
+        if !replaced.is_empty() {
+            self.siblings.retain(|_, sibling| sibling.is_under_lww() || !replaced.contains(&sibling.request));
+        }
+        self.pins.merge(&other.pins);
         self.clock.merge(&other.clock);
         self.lww_floor = self.lww_floor.max(other.lww_floor);
         let superseded_overflow = self.superseded.merge(&other.superseded);

@@ -23,6 +23,8 @@ pub struct Write {
     pub past: CausalContext,
     /// The requests in `past` that cannot have a duplicate, so that the record need not keep their ids.
     pub never_retried: Vec<RequestId>,
+    /// Whether another attempt may have taken effect, so that the record has to pin its id.
+    pub is_resent: bool,
     pub content: Content,
     /// The bucket's policy at the time of the write.
     pub policy: ConflictPolicy,
@@ -191,7 +193,7 @@ impl Record {
 
     /// Whether a request's write is a sibling, or is known to have been replaced.
     pub fn knows(&self, request: RequestId) -> bool {
-        self.superseded.contains(request) || self.siblings.values().any(|sibling| sibling.request == request)
+        self.superseded.contains(request) || self.pins.contains(request) || self.dot_of(request).is_some()
     }
 
     /// Whether a write raises the stamp of its own first round, which no reader has replaced yet (rule P5).
@@ -222,6 +224,10 @@ impl Record {
     /// Removes the versions that the writer saw, and records them so that other replicas drop theirs too.
     /// Returns the number of evicted request ids.
     fn replace_seen(&mut self, past: &CausalContext, never_retried: &[RequestId]) -> u64 {
+        if !past.pins.is_empty() {
+            self.siblings.retain(|_, sibling| sibling.is_under_lww() || !past.pins.contains(sibling.request));
+            self.pins.merge(&past.pins);
+        }
         let forgotten = self.superseded.merge(&past.superseded);
         let Self { siblings, superseded, lww_floor, .. } = self;
         let generation = superseded.next_generation();
@@ -252,7 +258,9 @@ fn survives_write(past: &CausalContext, dot: Dot, sibling: &Sibling) -> bool {
     let is_replaced = if sibling.is_under_lww() {
         past.lww >= Some((sibling.stamp, dot))
     } else {
-        past.requests.contains(&sibling.request) || past.superseded.contains(sibling.request)
+        past.requests.contains(&sibling.request)
+            || past.superseded.contains(sibling.request)
+            || past.pins.contains(sibling.request)
     };
     !is_replaced && !past.clock.contains(dot)
 }

@@ -11,6 +11,7 @@ mod garbage;
 mod history;
 mod merge;
 mod mint;
+mod pins;
 mod propose;
 pub mod row;
 mod summary;
@@ -33,6 +34,7 @@ use crate::time::Timestamp;
 use crate::version::context::CausalContext;
 use crate::version::{Actor, Dot, Stamp, VectorClock};
 
+pub use crate::version::pins::Pins;
 pub use crate::version::superseded::{SUPERSEDED_MAX, Superseded};
 pub use encoded::Encoded;
 pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
@@ -46,6 +48,9 @@ pub use votes::{Ballot, Motion, Proposal, Votes};
 
 /// The context of a typed key omits the entries of a longer clock that no put needs.
 const TYPED_CONTEXT_ENTRIES_MAX: usize = 64;
+
+/// A context has to fit in an HTTP header. The owners have the other pins.
+const CONTEXT_PINS_MAX: usize = 64;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Content {
@@ -128,6 +133,9 @@ pub struct Record {
     /// The counter, set or map, if the key ever held one (rule P18).
     #[serde(with = "DemandSince::<3>")]
     pub typed: Option<Arc<Typed>>,
+    /// The ids of resent writes, whose duplicates may appear after any number of later writes (rule P3).
+    #[serde(with = "DemandSince::<8>")]
+    pub pins: Pins,
 }
 
 /// The 128-bit hash of a record's canonical bytes. Replicas compare it, since equal clocks are not enough
@@ -180,6 +188,7 @@ impl Record {
             lww: siblings()
                 .find(|(_, sibling)| sibling.is_under_lww())
                 .map(|(&dot, sibling)| (sibling.stamp, dot)),
+            pins: self.pins.foremost(CONTEXT_PINS_MAX, |request| self.dot_of(request).is_some()),
         };
         if let Some(typed) = &self.typed {
             past.lww = past.lww.max(typed.latest());

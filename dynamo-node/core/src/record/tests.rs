@@ -13,6 +13,7 @@ fn write(request: u128, past: CausalContext, text: &'static str) -> Write {
         request: RequestId(request),
         past,
         never_retried: Vec::new(),
+        is_resent: false,
         stamp: None,
         content: Content::Value(Value::from(text)),
         policy: ConflictPolicy::Siblings,

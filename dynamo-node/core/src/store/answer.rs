@@ -81,21 +81,19 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             rows.retain(|(row, _)| is_read_as_conflict(store, row, *wall));
             Found::Conflicts { rows, next }
         }
-        StoreQuery::Garbage { arc, after, limit, wall } => {
-            let (rows, next) = garbage(store, *arc, after.as_ref(), *limit, *wall)?;
+        StoreQuery::Garbage { partition, arc, after, limit, wall } => {
+            let epoch = store.epoch(*partition).raised;
+            let (rows, next) = garbage(store, *arc, after.as_ref(), *limit, *wall, epoch)?;
             Found::Garbage { rows, next }
         }
         StoreQuery::Agreed { partition, rows, wall } => {
+            let epoch = store.epoch(*partition);
             let agreed = |(row, hash): &(Row, RecordHash)| {
-                let record = store
-                    .object(row)
-                    .ok()
-                    .flatten()
-                    .filter(|record| store.fingerprint(row, record).0 == *hash)?;
-                Some((row.clone(), purgeable(&record, *wall)?))
+                let record = store.object(row).ok().flatten()?;
+                let what = purgeable(&record, *wall, epoch.raised)?;
+                (what.hash_in(store, row, &record) == *hash).then(|| (row.clone(), what))
             };
-            let rows = rows.iter().filter_map(agreed).collect();
-            Found::Agreed { rows, epoch: store.epoch(*partition) }
+            Found::Agreed { rows: rows.iter().filter_map(agreed).collect(), epoch }
         }
         StoreQuery::Epochs { partitions } => {
             Found::Epochs(partitions.iter().map(|&partition| store.epoch(partition)).collect())
@@ -165,14 +163,15 @@ fn is_read_as_conflict(store: &impl StoreView, row: &Row, wall: Timestamp) -> bo
     record.siblings.values().filter(|sibling| !sibling.is_expired(wall)).count() > 1
 }
 
-/// The part of a record that may be purged at `wall`.
-fn purgeable(record: &Record, wall: Timestamp) -> Option<Purged> {
+/// The part of a record that may be purged at `wall`, in this purge epoch.
+fn purgeable(record: &Record, wall: Timestamp, epoch: u64) -> Option<Purged> {
     let garbage = record.garbage()?;
     if record.is_purgeable(wall) {
         return Some(Purged::Record);
     }
     match garbage {
         Garbage::Dead { .. } => None,
+        Garbage::Clock if !record.pins.is_empty() => Some(Purged::Pins(record.pins.next_floor(epoch))),
         Garbage::Clock => Some(Purged::Entries(record.spare_entries().collect())),
         Garbage::Expired { .. } if record.active_typed().is_some() => {
             record.is_expiry_due(wall).then_some(Purged::Expiry)
@@ -191,6 +190,7 @@ fn garbage(
     after: Option<&Row>,
     limit: usize,
     wall: Timestamp,
+    epoch: u64,
 ) -> Result<(Vec<Purgeable>, Option<Row>), Corrupt> {
     let scan_limit = limit.saturating_mul(GARBAGE_SCAN_FACTOR);
     let entries = store.garbage(arc.first, arc.last, after, scan_limit)?;
@@ -206,8 +206,8 @@ fn garbage(
         }
         // Skip a corrupt row until it is repaired, so that it does not block the others.
         let Ok(Some(record)) = store.object(&row) else { continue };
-        if let Some(what) = purgeable(&record, wall) {
-            let (hash, _) = store.fingerprint(&row, &record);
+        if let Some(what) = purgeable(&record, wall, epoch) {
+            let hash = what.hash_in(store, &row, &record);
             found.push(Purgeable { row, hash, what, is_pending: record.is_pending() });
         }
     }

@@ -35,6 +35,7 @@ impl Coordinate<'_> {
         let object = store.object(self.row)?;
         let mut record = with_hints(store, self.row, object.clone())?.unwrap_or_default();
         let mut minter = self.minter(minters);
+        let resent = write.is_resent.then_some(write.request);
         let minted = Arc::make_mut(&mut record).mint(write, &mut minter, self.fresh, bounds);
         let (minted, losses) = match minted {
             Ok(Minted::Fresh { dot, losses }) => (Some(dot), losses),
@@ -46,6 +47,9 @@ impl Coordinate<'_> {
                 return Err(StoreFailure::RecordTooLarge { siblings: 0, bytes, is_too_large: true });
             }
         };
+        if let Some(request) = resent {
+            Arc::make_mut(&mut record).pin(request, store.epoch(self.partition).raised);
+        }
         minters.insert(self.partition, minter);
         let (write_result, changes) = self.keep(store, object.as_ref(), record)?;
         Ok((WriteResult { minted, losses, ..write_result }, changes))

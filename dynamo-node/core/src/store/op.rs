@@ -7,6 +7,7 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
+use dynamo_types::wire::protocol::MessageSince;
 use dynamo_types::wire::update::{Update, Updated};
 use serde::{Deserialize, Serialize};
 
@@ -98,7 +99,7 @@ pub enum OpKind {
     },
     /// Purge garbage, if the object is still the one that the owners agreed on (rule P9).
     Purge {
-        /// The hash of the record that all owners held.
+        /// The hash that all owners agreed on.
         hash: RecordHash,
         what: Purged,
         /// The epoch that every member has confirmed. A store below it is not the one that confirmed, and
@@ -159,9 +160,24 @@ pub enum Purged {
     Siblings(Vec<Dot>),
     /// What expires at the next deadline of a typed key.
     Expiry,
+    /// The pins from before this purge epoch. If it is zero, the round only ends the epoch of the newer ones.
+    Pins(#[serde(with = "MessageSince::<8>")] u64),
 }
 
 impl Purged {
+    /// The hash that the owners have to agree on. Pins have their own, because a busy key never stays unchanged.
+    pub(super) fn hash_in(&self, store: &impl StoreView, row: &Row, record: &Arc<Record>) -> RecordHash {
+        match self {
+            Self::Pins(floor) => record.hash_of_pins(*floor),
+            _ => store.fingerprint(row, record).0,
+        }
+    }
+
+    /// Whether it removes request ids, and so has to wait until no attempt of those requests can start.
+    pub(crate) fn needs_grace_period(&self) -> bool {
+        matches!(self, Self::Record | Self::Pins(1..))
+    }
+
     /// The smaller of two owners' purges of the same record. An owner with a slower clock allows less.
     #[must_use]
     pub fn intersect(self, other: Self) -> Self {

@@ -87,6 +87,7 @@ pub enum StoreQuery {
     },
     /// The purgeable rows in a token range.
     Garbage {
+        partition: PartitionId,
         arc: TokenRange,
         after: Option<Row>,
         /// Up to [`GARBAGE_SCAN_FACTOR`] times as many index entries are examined.

@@ -22,7 +22,7 @@ pub(super) fn purge(
     epoch: u64,
 ) -> Done {
     let object = store.object(row)?;
-    let agreed = object.as_ref().filter(|object| store.fingerprint(row, object).0 == hash);
+    let agreed = object.as_ref().filter(|object| what.hash_in(store, row, object) == hash);
     let before = match agreed {
         Some(before) if store.epoch(partition).raised >= epoch => before,
         _ => return Ok((WriteResult::holding(object), Vec::new())),
@@ -36,6 +36,7 @@ pub(super) fn purge(
         Purged::Entries(actors) => {
             Some(trim(store, row, before, before.without_entries(&actors), &mut changes)?)
         }
+        Purged::Pins(floor) => Some(trim(store, row, before, before.without_pins(floor), &mut changes)?),
         Purged::Expiry => Some(trim(store, row, before, before.after_expiry(), &mut changes)?),
         Purged::Siblings(dots) => {
             Some(trim(store, row, before, before.without_siblings(&dots), &mut changes)?)

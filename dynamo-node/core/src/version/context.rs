@@ -6,9 +6,10 @@
 use dynamo_types::context::{Context, NotAContext};
 use dynamo_types::id::RequestId;
 use dynamo_types::token::Token;
-use dynamo_types::wire::protocol::{decode_plain, with_plain};
+use dynamo_types::wire::protocol::{Protocol, decode_first, decode_plain, with_plain};
 use serde::{Deserialize, Serialize};
 
+use super::pins::Pins;
 use super::superseded::Superseded;
 use super::{Dot, Stamp, VectorClock};
 use crate::collections::small::SmallSet;
@@ -45,6 +46,10 @@ pub struct CausalContext {
     pub superseded: Superseded,
     /// The last-writer-wins version read, which is replaced by its stamp instead of by the clock.
     pub lww: Option<(Stamp, Dot)>,
+    /// Some of the record's pins, so that a coordinator that lacks them still keeps those ids. If there are any, they
+    /// follow the other fields, whose format is fixed.
+    #[serde(skip)]
+    pub pins: Pins,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -71,7 +76,11 @@ pub fn seal(secret: &Secret, token: Token, mut past: CausalContext) -> Result<Co
     // Keep the greatest ids, as a record does (`Superseded::bound`).
     past.requests.keep_last(REQUESTS_MAX);
     let sealed = Sealed { format: FORMAT, token, past };
-    Context::new(with_plain(&sealed, |bytes| [bytes, &mac(secret, bytes)].concat()))
+    let sign = |bytes: &[u8]| [bytes, &mac(secret, bytes)].concat();
+    if sealed.past.pins.is_empty() {
+        return Context::new(with_plain(&sealed, sign));
+    }
+    Context::new(with_plain(&(&sealed, &sealed.past.pins), sign))
 }
 
 /// Verifies and decodes a context for the given key.
@@ -82,7 +91,11 @@ pub fn open(secret: &Secret, token: Token, context: &Context) -> Result<CausalCo
     if padded(mac(secret, sealed)) != padded(*presented) {
         return Err(InvalidContext::Forged);
     }
-    let sealed: Sealed = decode_plain("context", sealed).map_err(|_| InvalidContext::Forged)?;
+    let (mut sealed, pins): (Sealed, _) =
+        decode_first(Protocol::FIRST, "context", sealed).map_err(|_| InvalidContext::Forged)?;
+    if !pins.is_empty() {
+        sealed.past.pins = decode_plain("context", pins).map_err(|_| InvalidContext::Forged)?;
+    }
     match sealed {
         Sealed { format: FORMAT, token: of, past } if of == token => Ok(past),
         Sealed { format: FORMAT, .. } => Err(InvalidContext::Foreign),
@@ -116,12 +129,17 @@ mod tests {
             requests: [RequestId(4)].into_iter().collect(),
             superseded: Superseded::default(),
             lww: None,
+            pins: Pins::default(),
         }
     }
 
     #[test]
     fn a_context_round_trips() {
-        assert_eq!(open(&SECRET, TOKEN, &seal(&SECRET, TOKEN, past()).unwrap()), Ok(past()));
+        let mut pinned = past();
+        pinned.pins.insert(RequestId(4), 2);
+        for past in [past(), pinned] {
+            assert_eq!(open(&SECRET, TOKEN, &seal(&SECRET, TOKEN, past.clone()).unwrap()), Ok(past));
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub mod clock;
 pub mod context;
 pub mod directory;
 pub mod dot;
+pub(crate) mod pins;
 pub mod stamp;
 pub(crate) mod superseded;
 

@@ -4,7 +4,8 @@
 //! arrive with a dot that no clock covers. Only its request id identifies it.
 //!
 //! Ids age by overwrites, not by time, because clocks can jump (invariant E1). A write that cannot have a
-//! duplicate leaves no id, so most hot keys carry almost none.
+//! duplicate leaves no id, so most hot keys carry almost none. One that is known to have been resent is
+//! also [pinned](super::pins).
 
 use std::fmt;
 

@@ -1,6 +1,10 @@
 //! Rule P3: which request ids a record remembers, and which duplicates that suppresses.
 
+use dynamo_core::config::Config;
 use dynamo_types::context::Context;
+use dynamo_types::id::RequestId;
+use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::rpc::{Request, Verb};
 
 use crate::fixture::{Fixture, RequestOptions};
 
@@ -72,4 +76,80 @@ fn a_request_with_the_placeholder_id_is_written() {
         .put_with(1, "cart", Some("milk"), &RequestOptions { context, request, ..RequestOptions::default() })
         .unwrap();
     assert_eq!(fixture.get(2, "cart"), ["milk"]);
+}
+
+fn put_milk(fixture: &Fixture, options: &RequestOptions) -> Verb {
+    Verb::Put(fixture.put_of("cart", Some("milk"), options))
+}
+
+/// Sends a put as a client does after an attempt that may have taken effect.
+fn resend(fixture: &mut Fixture, node: u64, id: u128, put: Verb) {
+    let mut request = Request::new(RequestId(id), fixture.now_ms, 4_000, put);
+    request.options.is_resent = true;
+    fixture.send(node, request).unwrap();
+}
+
+fn cut_off(fixture: &mut Fixture, node: u64, others: impl IntoIterator<Item = u64>) {
+    others.into_iter().filter(|&other| other != node).for_each(|other| fixture.split(node, other));
+}
+
+/// Overwrites and deletes the key while a cut-off owner holds a duplicate, and then lets that owner return.
+fn assert_stays_deleted(fixture: &mut Fixture, writer: u64, holder: u64, writes: usize) {
+    assert!(fixture.object(holder, "cart").unwrap().has_value());
+    fixture.run_for(5_000);
+    (0..writes).for_each(|_| _ = fixture.update(writer, "cart", "eggs"));
+    fixture.delete(writer, "cart");
+    fixture.heal();
+    fixture.run_for(10_000);
+    assert_eq!(fixture.get(holder, "cart"), ["-"], "after {writes} writes");
+    assert_eq!(fixture.object(holder, "cart"), fixture.object(writer, "cart"));
+}
+
+#[test]
+fn a_put_that_failed_over_stays_deleted_after_any_number_of_writes() {
+    for writes in [140, 1_000] {
+        let mut fixture = Fixture::of(5);
+        let owners = fixture.owners("cart");
+        let put = put_milk(&fixture, &RequestOptions::default());
+        cut_off(&mut fixture, owners[0], 1..=5);
+        fixture.begin(4_000, owners[0], Some(424_242), put.clone());
+        resend(&mut fixture, owners[1], 424_242, put);
+        assert_stays_deleted(&mut fixture, owners[1], owners[0], writes);
+    }
+}
+
+#[test]
+fn a_forwarded_put_stays_deleted_if_its_first_attempt_succeeds_late() {
+    let mut fixture = Fixture::of(4);
+    let owners = fixture.owners("cart");
+    let entry = (1..=4).find(|node| !owners.contains(node)).unwrap();
+    cut_off(&mut fixture, owners[1], owners.clone());
+    fixture.lose(owners[1], entry);
+    fixture.lose(entry, owners[2]);
+    fixture.delay_links(&[[entry, owners[0]]], 700);
+    fixture.put(entry, "cart", "milk");
+    fixture.set_delay(0);
+    cut_off(&mut fixture, owners[1], [entry]);
+    assert_stays_deleted(&mut fixture, owners[0], owners[1], 140);
+}
+
+#[test]
+fn pins_are_released_although_the_key_keeps_changing() {
+    let config = Config { reap_interval_ms: 500, reap_after_ms: 2_000, ..Config::default() };
+    let mut fixture = Fixture::configured(3, Quorum::DEFAULT, config);
+    let pins = |fixture: &Fixture, node| fixture.object(node, "cart").unwrap().pins.len();
+    let mut most = 0;
+    for id in 10_000..10_200 {
+        let options =
+            RequestOptions { context: Some(fixture.context(1, "cart")), ..RequestOptions::default() };
+        let put = put_milk(&fixture, &options);
+        resend(&mut fixture, 1, id, put);
+        fixture.run_for(200);
+        most = most.max(pins(&fixture, 2));
+    }
+    // Ten puts are resent per grace period.
+    assert!((10..64).contains(&most), "{most} pins");
+    fixture.run_for(20_000);
+    assert_eq!([1, 2, 3].map(|node| pins(&fixture, node)), [0; 3]);
+    assert_eq!(fixture.get(3, "cart"), ["milk"]);
 }

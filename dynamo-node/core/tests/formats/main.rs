@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use any::{any, any_with};
 use dynamo_core::durable::PersistentState;
 use dynamo_core::interface::message::Envelope;
-use dynamo_core::record::{Garbage, Record};
+use dynamo_core::record::{Garbage, Pins, Record};
 use dynamo_core::store::QuarantineEntry;
 use dynamo_types::wire::admin::AdminResult;
 use dynamo_types::wire::conflict::ConflictNote;
@@ -136,7 +136,7 @@ fn a_record_is_stored_whole_and_a_plain_one_as_in_the_first_release() {
     for seed in 0..300 {
         let record: Record = any(seed);
         assert_eq!(Record::from_canonical_bytes(&record.to_canonical_bytes()).as_ref(), Ok(&record));
-        let plain = Record { votes: None, typed: None, ..record };
+        let plain = Record { votes: None, typed: None, pins: Pins::default(), ..record };
         assert_eq!(plain.to_canonical_bytes(), encode_plain(&plain));
         let quarantined = QuarantineEntry { record: Some(plain.into()), ..any(seed) };
         assert_eq!(decode_plain("entry", &encode_plain(&quarantined)), Ok(quarantined));

@@ -37,6 +37,7 @@ fn record() -> Arc<Record> {
         request: RequestId(1),
         past: CausalContext::default(),
         never_retried: Vec::new(),
+        is_resent: false,
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,

@@ -55,7 +55,7 @@ pub(super) fn query(script: &mut Script) -> StoreQuery {
         8..10 => StoreQuery::Hashes { arc, after, limit },
         10 => StoreQuery::Verify { arc, after, limit },
         11..13 => StoreQuery::Conflicts { after, limit, wall: WALL },
-        13..15 => StoreQuery::Garbage { arc, after, limit, wall: WALL },
+        13..15 => StoreQuery::Garbage { partition, arc, after, limit, wall: WALL },
         15 => StoreQuery::Epochs { partitions: (0..8).map(PartitionId).collect() },
         16 => StoreQuery::Quarantined { after, limit },
         17 => StoreQuery::KnownQuarantined { arc, after, limit },

@@ -92,6 +92,7 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
         request: RequestId(1),
         past: CausalContext::default(),
         never_retried: Vec::new(),
+        is_resent: false,
         stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,

@@ -26,6 +26,7 @@ pub(super) fn write(request: u128) -> Write {
         request: RequestId(request),
         past: CausalContext::default(),
         never_retried: Vec::new(),
+        is_resent: false,
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,

@@ -195,6 +195,7 @@ impl Script {
             request: RequestId(self.draw().into()),
             past: seen.map_or_default(|record| record.past()),
             never_retried: Vec::new(),
+            is_resent: false,
             stamp: None,
             content: if self.one_in(4) { Content::Tombstone } else { Content::Value(value.into()) },
             policy: if self.one_in(4) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },

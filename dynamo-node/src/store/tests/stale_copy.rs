@@ -42,6 +42,7 @@ fn record(request: u128) -> Arc<Record> {
         request: RequestId(request),
         past: CausalContext::default(),
         never_retried: Vec::new(),
+        is_resent: false,
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,

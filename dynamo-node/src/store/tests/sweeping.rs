@@ -68,6 +68,7 @@ pub(super) fn write(request: u128, value: Vec<u8>) -> Write {
         request: RequestId(request),
         past: CausalContext::default(),
         never_retried: Vec::new(),
+        is_resent: false,
         stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,

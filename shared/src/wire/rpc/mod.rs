@@ -13,7 +13,7 @@ use crate::wire::client::{Get, Got, Put, Written};
 use crate::wire::conditional::UpdateTrace;
 use crate::wire::conflict::Circumstances;
 use crate::wire::inspect::Inspection;
-use crate::wire::protocol::{InfoSince, Never};
+use crate::wire::protocol::{InfoSince, Never, Protocol};
 use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
 use crate::wire::update::{Update, Updated};
@@ -73,6 +73,10 @@ pub struct Options {
     /// The sender also handles [`Answer::Outranked`] in response to [`Stamping::Above`].
     #[serde(with = "InfoSince::<8>")]
     pub repeats_rounds: bool,
+    /// An earlier attempt of this put may have taken effect, so the record has to keep its id (rule P3). If that attempt
+    /// succeeds after all, the sender still needs one with this flag to succeed, unless the bucket is last-writer-wins.
+    #[serde(with = "InfoSince::<8>")]
+    pub is_resent: bool,
 }
 
 /// A write of this age is *late*. It must not undo one that began this long after it (rule P22). The promise to users is
@@ -183,6 +187,9 @@ pub struct Response {
     pub is_final: bool,
     /// Whether N, R and W apply within each zone, so that a client must stay in one.
     pub has_local_quorums: bool,
+    /// The protocol that every member supports. From 8 on, a put may leave a silent node early (rules P3, P19).
+    #[serde(with = "InfoSince::<8>")]
+    pub cluster_protocol: Protocol,
 }
 
 /// The base round-trip time from which a link is *far*, in microseconds. Routing and timeouts ignore shorter distances.
@@ -201,6 +208,7 @@ impl Response {
             farthest_rtt_ms: 0,
             is_final: false,
             has_local_quorums: false,
+            cluster_protocol: Protocol::default(),
         }
     }
 }

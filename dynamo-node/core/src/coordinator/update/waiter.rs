@@ -89,8 +89,12 @@ impl Waiter {
         let state = view.state();
         let quorums = convergent(view, &request.verb);
         let mut settings = Settings::of(state, row.bucket(), quorums.map_or_default(Overrides::from))?;
-        let identity =
-            RequestIdentity { id: request.id, sent_ms: request.sent_ms, stamping: request.options.stamping };
+        let identity = RequestIdentity {
+            id: request.id,
+            sent_ms: request.sent_ms,
+            stamping: request.options.stamping,
+            is_resent: false,
+        };
         let events = matches!(request.verb, Verb::Trace(_) | Verb::TraceUpdate(_)).then(Vec::new);
         let (task, kind) = match request.verb {
             Verb::Update(update) | Verb::TraceUpdate(update) => {

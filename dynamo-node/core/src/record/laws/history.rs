@@ -26,7 +26,7 @@ pub(super) enum Step {
     /// A replica restarts with a new actor.
     Restart { at: usize },
     /// All replicas converge, with nothing older in flight. Then clock entries without a sibling are retired,
-    /// and a dead record is purged (rules P9, P6).
+    /// old pins are released, and a dead record is purged (rules P9, P6).
     Barrier,
 }
 
@@ -63,7 +63,7 @@ pub(super) fn history(may_be_lww: bool, steps: usize) -> impl Strategy<Value = V
     let step = prop_oneof![
         3 => (0..3_usize).prop_map(|at| Step::Read { at }),
         6 => write.prop_map(|(at, seen, spec)| Step::Write { at, seen, spec }),
-        1 => (0..3_usize, 0..4_usize).prop_map(|(at, write)| Step::Retry { at, write }),
+        2 => (0..3_usize, 0..4_usize).prop_map(|(at, write)| Step::Retry { at, write }),
         3 => (0..3_usize, 0..3_usize).prop_map(|(from, to)| Step::Sync { from, to }),
         2 => (0..3_usize).prop_map(|at| Step::Restart { at }),
         1 => Just(Step::Barrier),
@@ -85,6 +85,8 @@ pub(super) struct World {
     pub(super) replicas: [Record; 3],
     minters: [Minter; 3],
     actors: u64,
+    /// The purge epoch.
+    epoch: u64,
     pub(super) bounds: Bounds,
     contexts: Vec<(CausalContext, BTreeSet<u128>)>,
     /// Indexed by request id.
@@ -103,6 +105,7 @@ impl World {
             replicas: [Record::default(), Record::default(), Record::default()],
             minters: [1, 2, 3].map(|actor| Minter::new(Actor(actor << 32))),
             actors: 3,
+            epoch: 0,
             bounds,
             contexts: Vec::new(),
             writes: Vec::new(),
@@ -133,6 +136,7 @@ impl World {
                     request: RequestId(self.writes.len() as u128),
                     past,
                     never_retried,
+                    is_resent: false,
                     stamp: None,
                     content: spec.value.map_or(Content::Tombstone, |value| {
                         Content::Value(Value::from("v".repeat(value.into()).into_bytes()))
@@ -153,7 +157,7 @@ impl World {
                 let recent = self.writes.iter().skip(self.retried_from).rev();
                 let recent = recent.filter(|known| !known.is_never_retried).nth(write);
                 if let Some(write) = recent.map(|known| known.write.clone()) {
-                    self.mint(at, write);
+                    self.mint(at, Write { is_resent: write.policy == ConflictPolicy::Siblings, ..write });
                 }
             }
             Step::Sync { from, to } => {
@@ -172,7 +176,11 @@ impl World {
     fn mint(&mut self, at: usize, write: Write) {
         let before = self.replicas[at].clone();
         let past = write.past.clone();
+        let resent = write.is_resent.then_some(write.request);
         let minted = self.replicas[at].mint(write, &mut self.minters[at], Actor(u64::MAX), &self.bounds);
+        if let (Some(request), Ok(_)) = (resent, minted) {
+            self.replicas[at].pin(request, self.epoch);
+        }
         if let Ok(Minted::Fresh { dot, losses }) = minted {
             check_truncation(&before, &past, &self.replicas[at], dot, losses);
             if past == CausalContext::default() && before.is_deleted() {
@@ -191,8 +199,11 @@ impl World {
                 self.retried_from = self.writes.len();
                 Record::default()
             }
-            _ => agreed.without_entries(&agreed.spare_entries().collect::<Vec<_>>()),
+            _ => agreed
+                .without_entries(&agreed.spare_entries().collect::<Vec<_>>())
+                .without_pins(agreed.pins.next_floor(self.epoch)),
         };
+        self.epoch += 2;
         self.replicas = [reaped.clone(), reaped.clone(), reaped.clone()];
         self.older = vec![reaped];
     }

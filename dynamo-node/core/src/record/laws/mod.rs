@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 
 use dynamo_types::id::RequestId;
 use dynamo_types::wire::conflict::Cause;
-use dynamo_types::wire::protocol::decode_plain;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -67,7 +66,7 @@ proptest! {
         let bounds = if cuts { TRUNCATING } else { Bounds::NONE };
         for record in World::after(&steps, bounds).older {
             prop_assert_eq!(record.broken_invariant(), None);
-            let back: Record = decode_plain("record", &record.to_canonical_bytes()).unwrap();
+            let back: Record = Record::from_canonical_bytes(&record.to_canonical_bytes()).unwrap();
             prop_assert_eq!(back.hash(), record.hash());
             prop_assert_eq!(back, record);
         }
@@ -179,7 +178,9 @@ proptest! {
                 prop_assert!(!rest.siblings.is_empty() && rest.broken_invariant().is_none());
                 prop_assert_eq!(&merged(&rest, &record), &rest, "what went does not come back");
             }
-            Some(Garbage::Clock) => prop_assert!(record.spare_entries().count() > SPARE_ENTRIES_MAX),
+            Some(Garbage::Clock) => {
+                prop_assert!(record.spare_entries().count() > SPARE_ENTRIES_MAX || !record.pins.is_empty());
+            }
             None => {
                 prop_assert!(record.is_visible(Timestamp(u64::MAX)));
                 prop_assert!(record.spare_entries().count() <= SPARE_ENTRIES_MAX);
@@ -244,6 +245,26 @@ proptest! {
             prop_assert_eq!(live(one), live(other));
             prop_assert!(one.clock.iter().eq(other.clock.iter()));
         }
+    }
+
+    #[test]
+    fn merging_pins_is_a_join_even_while_they_are_released(
+        sets in vec((vec((0..12_u128, 0..8_u64), 0..8), 0..8_u64), 3),
+    ) {
+        let [a, b, c] = [0, 1, 2].map(|at| {
+            let (ids, floor) = &sets[at];
+            let mut pins = Pins::default();
+            ids.iter().for_each(|&(request, epoch)| pins.insert(RequestId(request), epoch));
+            pins.release(*floor);
+            pins
+        });
+        let united = |mut left: Pins, right: &Pins| {
+            left.merge(right);
+            left
+        };
+        prop_assert_eq!(&united(a.clone(), &a), &a);
+        prop_assert_eq!(united(a.clone(), &b), united(b.clone(), &a));
+        prop_assert_eq!(united(united(a.clone(), &b), &c), united(a, &united(b, &c)));
     }
 
     #[test]

@@ -84,6 +84,7 @@ impl Replica {
             stamp: Some(Stamp::at(wall).max(past.stamp.unwrap_or_default()).next_write(request)),
             past,
             never_retried: Vec::new(),
+            is_resent: false,
             content: value.map_or(Content::Tombstone, |value| Content::Value(value.into())),
             policy: ConflictPolicy::Lww,
             expires: expires_ms.map(Timestamp),
