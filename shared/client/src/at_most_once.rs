@@ -78,6 +78,7 @@ impl Failover<'_> {
                 }
             };
             untried.retain(|other| other.address != node.address);
+            self.call.began.get_or_insert_with(Instant::now);
             match self.send(node, &untried).await {
                 Ok(completed) => {
                     dispatcher.last_updates().insert(completed.from.address, Instant::now());

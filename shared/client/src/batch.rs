@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use dynamo_types::error::Outcome;
+use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::{Name, RequestId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ClusterMap;
@@ -18,11 +18,11 @@ use dynamo_types::wire::rpc::{
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use crate::client::{Client, outcome_unknown, request_id};
+use crate::client::{Client, keeps_siblings, outcome_unknown, request_id};
 use crate::clock::now_ms;
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
-use crate::request::call::{Call, Completed};
+use crate::request::call::{Call, Completed, failed};
 
 /// A batch request is full once its values reach this size.
 const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -61,6 +61,8 @@ struct Routed {
 struct Attempted {
     outcome: Option<BatchOutcome>,
     maybe_applied: bool,
+    /// See [`Completed::lacks_pin`].
+    lacks_pin: bool,
 }
 
 /// The items of one request, with their positions in the caller's list.
@@ -77,6 +79,7 @@ struct Batch<'a> {
     map: &'a ClusterMap,
     options: Options,
     sent_ms: u64,
+    began: Instant,
     deadline: Instant,
 }
 
@@ -142,12 +145,21 @@ impl Client {
             puts.push(put);
         }
         let map = self.local_map();
-        let batch = &Batch::new(self, &map, timeout);
+        let mut batch = Batch::new(self, &map, timeout);
+        batch.options.repeats_rounds = true;
+        let batch = &batch;
         let attempts = batch.attempt(items).await;
         join_all(puts.into_iter().zip(attempts).map(|(put, attempted)| async move {
+            let (id, stamping, put) = put?;
+            let lacks_pin = attempted.lacks_pin && keeps_siblings(batch.map, put.bucket, stamping);
             match attempted.outcome {
-                Some(BatchOutcome::Written(written)) => Ok(written),
-                _ => Box::pin(batch.retry(put?, attempted)).await,
+                Some(BatchOutcome::Written(written)) if !lacks_pin => Ok(written),
+                // It would only be later still.
+                Some(BatchOutcome::Failed(failure @ Failure::Overtaken { .. })) => {
+                    let error = failed(failure);
+                    Err(if attempted.maybe_applied { outcome_unknown(error) } else { error })
+                }
+                _ => Box::pin(batch.retry((id, stamping, put), attempted)).await,
             }
         }))
         .await
@@ -161,6 +173,7 @@ impl<'a> Batch<'a> {
             map,
             options: Options::default(),
             sent_ms: now_ms(),
+            began: Instant::now(),
             deadline: client.deadline(timeout),
         }
     }
@@ -214,20 +227,20 @@ impl<'a> Batch<'a> {
         let deadline = self.deadline - (self.deadline - Instant::now()) / 2;
         let call =
             Call { options: self.options, ..Call::new(RequestId(0), self.sent_ms, Verb::Batch(group.items)) };
-        let (outcomes, maybe_applied) = match self.client.run(call, nodes, deadline).await {
-            Ok(Completed { answer: Answer::Batch(outcomes), maybe_applied_elsewhere, .. })
+        let (outcomes, maybe_applied, lacks_pin) = match self.client.run(call, nodes, deadline).await {
+            Ok(Completed { answer: Answer::Batch(outcomes), maybe_applied_elsewhere, lacks_pin, .. })
                 if outcomes.len() == group.positions.len() =>
             {
-                (outcomes, maybe_applied_elsewhere)
+                (outcomes, maybe_applied_elsewhere, lacks_pin)
             }
-            Ok(_) | Err(ClientError::OutcomeUnknown { .. }) => (Vec::new(), true),
-            Err(_) => (Vec::new(), false),
+            Ok(_) | Err(ClientError::OutcomeUnknown { .. }) => (Vec::new(), true, false),
+            Err(_) => (Vec::new(), false, false),
         };
         let mut outcomes = outcomes.into_iter();
         group
             .positions
             .into_iter()
-            .map(|position| (position, Attempted { outcome: outcomes.next(), maybe_applied }))
+            .map(|position| (position, Attempted { outcome: outcomes.next(), maybe_applied, lacks_pin }))
             .collect()
     }
 
@@ -243,8 +256,11 @@ impl<'a> Batch<'a> {
             Some(_) => (stamping, true),
         };
         let token = Token::of(put.bucket, &put.key);
-        let call = Call { options: stamping.into(), ..Call::new(id, self.sent_ms, Verb::Put(put)) };
+        let maybe_applied = maybe_applied || first.maybe_applied;
+        let mut options = Options::from(stamping);
+        options.is_resent = maybe_applied;
+        let call = Call { options, began: Some(self.began), ..Call::new(id, self.sent_ms, Verb::Put(put)) };
         let written = self.client.send_put(self.map, token, call, self.deadline).await;
-        if maybe_applied || first.maybe_applied { written.map_err(outcome_unknown) } else { written }
+        if maybe_applied { written.map_err(outcome_unknown) } else { written }
     }
 }

@@ -11,7 +11,7 @@ use dynamo_transport::Credentials;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::{BucketId, Name, RequestId};
 use dynamo_types::key::{Key, Value};
-use dynamo_types::map::ClusterMap;
+use dynamo_types::map::{ClusterMap, ConflictPolicy};
 use dynamo_types::suggest::near;
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::Plane;
@@ -241,7 +241,7 @@ impl Client {
             .map_or_else(|| Stamping::At(self.inner.dispatcher.clock.correct(now_us())), Stamping::Backdated)
     }
 
-    /// Runs a put, with its second round if it needs one.
+    /// Runs a put, with the second rounds or the pin that it needs.
     pub(crate) async fn send_put(
         &self,
         map: &ClusterMap,
@@ -249,11 +249,23 @@ impl Client {
         mut call: Call,
         deadline: Instant,
     ) -> Result<Written, ClientError> {
-        let mut completed = self.ask(map, token, call.clone(), deadline).await?;
-        if let Answer::Outranked(rank) = completed.answer {
-            call.options.stamping = Stamping::Above(rank);
-            call.writes_at = None;
-            completed = self.ask(map, token, call, deadline).await.map_err(outcome_unknown)?;
+        let _slot = self.slot(deadline).await?;
+        call.began.get_or_insert_with(Instant::now);
+        call.options.repeats_rounds = true;
+        let mut completed = self.ask_admitted(map, token, call.clone(), deadline).await?;
+        call.writes_at = None;
+        loop {
+            match (&completed.answer, &call.verb) {
+                (Answer::Outranked(rank), _) => call.options.stamping = Stamping::Above(*rank),
+                (Answer::Written(_), Verb::Put(put))
+                    if completed.lacks_pin && keeps_siblings(map, put.bucket, call.options.stamping) =>
+                {
+                    call.options.is_resent = true;
+                }
+                _ => break,
+            }
+            completed =
+                self.ask_admitted(map, token, call.clone(), deadline).await.map_err(outcome_unknown)?;
         }
         match completed {
             Completed { answer: Answer::Written(written), .. } => Ok(written),
@@ -284,10 +296,20 @@ impl Client {
         call: Call,
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
+        let _slot = self.slot(deadline).await?;
+        self.ask_admitted(map, token, call, deadline).await
+    }
+
+    async fn ask_admitted(
+        &self,
+        map: &ClusterMap,
+        token: Token,
+        call: Call,
+        deadline: Instant,
+    ) -> Result<Completed, ClientError> {
         let dispatcher = &self.inner.dispatcher;
         let partition = map.partitions.of(token);
         let rounds_max = dispatcher.settings.rounds_max;
-        let _slot = self.slot(deadline).await?;
         let mut candidates = route::owners_and_others(map, partition);
         let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
         if let Some(latencies) = dispatcher.latencies(&call.verb) {
@@ -468,6 +490,14 @@ pub(crate) fn request_id() -> Result<RequestId, ClientError> {
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
     Ok(RequestId::short(u128::from_be_bytes(id)))
+}
+
+/// Whether a duplicate of a put would be a sibling, so that it needs a pin if it is resent (rule P3).
+pub(crate) fn keeps_siblings(map: &ClusterMap, bucket: BucketId, stamping: Stamping) -> bool {
+    match stamping {
+        Stamping::Backdated(origin) => origin.policy == ConflictPolicy::Siblings,
+        _ => map.buckets.get(&bucket).is_none_or(|bucket| bucket.conflict_policy == ConflictPolicy::Siblings),
+    }
 }
 
 /// Reports a failed write as having an unknown outcome, because an earlier attempt may have been applied.

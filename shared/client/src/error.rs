@@ -257,6 +257,7 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
             "if that node's disk is full, free disk space, delete keys or a bucket, or add a node"
         }
         Failure::Busy { .. } | Failure::Stopping { .. } => "try again in a moment",
+        Failure::Overtaken { .. } => "read the key, and write again if the change is still wanted",
         Failure::TooManySiblings { .. } | Failure::SiblingsTooLarge { .. } => {
             "replace the siblings with `put --update` or `dynamo-ctl conflict resolve`"
         }

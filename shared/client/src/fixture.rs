@@ -12,7 +12,7 @@ use dynamo_types::id::{Name, NodeId};
 use dynamo_types::key::Key;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::token::Token;
-use dynamo_types::wire::protocol::{decode_from, encode_for};
+use dynamo_types::wire::protocol::{Protocol, decode_from, encode_for};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
 
 use crate::client::Client;
@@ -45,6 +45,7 @@ pub(crate) struct Shared {
     /// Reported in every response.
     pub(crate) farthest_rtt_ms: AtomicU32,
     pub(crate) has_local_quorums: AtomicBool,
+    pub(crate) protocol: Mutex<Protocol>,
     /// The node that does not respond to probes.
     pub(crate) ignores_probes: Mutex<Option<usize>>,
     scripts: Mutex<Vec<Script>>,
@@ -101,6 +102,7 @@ impl Fixture {
             scripts: Mutex::new((0..count).map(refuse).collect()),
             farthest_rtt_ms: AtomicU32::new(0),
             has_local_quorums: AtomicBool::new(false),
+            protocol: Mutex::new(Protocol::OLDEST_LIVE),
             received: Mutex::default(),
             ignores_probes: Mutex::default(),
             held: Mutex::default(),
@@ -249,6 +251,7 @@ impl Shared {
         let mut response = Response::new(state_version, result);
         response.farthest_rtt_ms = self.farthest_rtt_ms.load(Relaxed);
         response.has_local_quorums = self.has_local_quorums.load(Relaxed);
+        response.cluster_protocol = *self.protocol.lock().unwrap();
         send(&response, responder);
     }
 }

@@ -25,7 +25,8 @@ pub struct Settings {
     /// partitioned node sooner than `attempt_max`.
     ///
     /// After two fifths of this time, an unusually slow get or put is also sent to a second node. If that is much faster, the
-    /// first is tried last for ten times `avoid_min`, and for as long as it keeps being late.
+    /// first is tried last for ten times `avoid_min`, and for as long as it keeps being late. A put leaves a node that sends
+    /// nothing at all much sooner. An update gives up on such a node after about three times this time.
     pub quiet_max: Duration,
     /// The maximum number of passes over a key's candidate nodes.
     ///

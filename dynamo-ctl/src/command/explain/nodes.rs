@@ -80,7 +80,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "busy",
-        "The node is overloaded. The message names the cause: too many requests in flight, a full link, replicas that cannot keep up with the bytes being written, a store backlog, too many updates of one key, or a request that waited until its deadline.",
+        "The node is overloaded. The message names the cause: too many requests in flight, a full link, replicas that cannot keep up with the bytes being written, a store backlog, too many updates of one key, or a request that waited until its deadline. A delayed write is also refused if it could undo a later one.",
         UNCHANGED,
         "Retry shortly, with lower concurrency. If it persists, run `dynamo-ctl doctor` to find a full link or a slow disk.",
     ),

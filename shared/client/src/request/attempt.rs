@@ -28,10 +28,14 @@ pub(super) struct InFlight {
     pub(super) since: Instant,
     /// When to fail over to the next node.
     pub(super) timeouts: AttemptTimeouts,
+    /// Whether the request says that it has had an earlier attempt.
+    pub(super) is_resent: bool,
     /// Set once the request has been sent.
     sent: Arc<OnceLock<Sent>>,
     /// The count of received packets, and when it last changed.
     received: Option<(u64, Instant)>,
+    /// That count at the last [`Self::check`], and how many checks in a row have found it unchanged.
+    checked: Option<(u64, u32)>,
 }
 
 #[derive(Debug)]
@@ -53,13 +57,14 @@ impl InFlight {
     ) -> Self {
         let sent = Arc::<OnceLock<Sent>>::default();
         let address = candidate.address;
+        let is_resent = request.options.is_resent;
         let response: Pin<Box<dyn Future<Output = AttemptResult> + Send + Sync>> = match pool
             .standing(address, Plane::Client)
         {
             Some(connection) => Box::pin(attempt(connection, request, deadline, Arc::clone(&sent))),
             None => Box::pin(dial_and_attempt(pool.clone(), address, request, deadline, Arc::clone(&sent))),
         };
-        Self { candidate, response, since, timeouts, sent, received: None }
+        Self { candidate, response, since, timeouts, is_resent, sent, received: None, checked: None }
     }
 
     /// When to try the next node. Each packet received postpones it.
@@ -71,6 +76,29 @@ impl InFlight {
         let at = if packets == before { at } else { now };
         self.received = Some((packets, at));
         (at + idle).min(self.since + total)
+    }
+
+    /// Looks for packets since the last check. Returns [`Self::quiet_checks`].
+    pub(super) fn check(&mut self) -> u32 {
+        let Some(sent) = self.sent.get() else { return 0 };
+        let (before, quiet_checks) = self.checked.unwrap_or((sent.received, 0));
+        let packets = sent.connection.packets_heard();
+        let quiet_checks = if packets == before { quiet_checks + 1 } else { 0 };
+        self.checked = Some((packets, quiet_checks));
+        quiet_checks
+    }
+
+    /// How many checks in a row have found no new packet. Zero if one has arrived since.
+    pub(super) fn quiet_checks(&self) -> u32 {
+        match (self.sent.get(), self.checked) {
+            (Some(sent), Some((packets, checks))) if sent.connection.packets_heard() == packets => checks,
+            _ => 0,
+        }
+    }
+
+    /// The shortest round trip to the node. Zero while it is being dialled.
+    pub(super) fn round_trip(&self) -> Duration {
+        self.sent.get().map_or_default(|sent| sent.connection.path().base_rtt)
     }
 
     pub(super) fn sent_at(&self) -> Option<Instant> {
@@ -110,6 +138,7 @@ async fn attempt(
     sent: Arc<OnceLock<Sent>>,
 ) -> AttemptResult {
     let left = deadline.saturating_duration_since(Instant::now());
+    request.shorten_to(u32::try_from(left.as_millis()).unwrap_or(u32::MAX));
     let given = left.saturating_sub(RESPONSE_MARGIN_MAX.min(left / 10));
     request.timeout_ms = u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1);
     let protocol = connection.protocol();

@@ -6,6 +6,7 @@ mod final_errors;
 mod listing;
 mod outliers;
 mod overload;
+mod resending;
 mod traces;
 mod types;
 mod zones;

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dynamo_types::id::RequestId;
-use dynamo_types::wire::rpc::{Request, Verb};
+use dynamo_types::wire::rpc::{BatchItem, Request, Verb};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::silence::PUT_CHECK_INTERVAL;
 use super::{CallState, Dispatcher, PROBE, deadline_after};
-use crate::request::attempt::{InFlight, dial_and_attempt};
+use crate::request::attempt::{AttemptResult, InFlight, dial_and_attempt};
 use crate::request::latency::{NOISE, slow_beside};
 
 /// A read in a linearizable bucket takes two round trips between zones: to the proposer, and from there to a majority.
@@ -28,6 +29,16 @@ impl Dispatcher {
         (self.settings.quiet_max / 5 * 2).max(self.distances.between_sites() * HEDGE_ROUND_TRIPS)
     }
 
+    /// Sends a probe when it is first polled.
+    pub(super) fn ask_probe(
+        &self,
+        node: SocketAddr,
+        deadline: Instant,
+    ) -> impl Future<Output = AttemptResult> + use<> {
+        let request = Request::new(RequestId(0), 0, 0, PROBE);
+        dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default())
+    }
+
     /// Probes a suspected node or an outlier in the background, if a probe is due.
     pub(super) fn probe(&self, node: SocketAddr, now: Instant) {
         let deadline = deadline_after(self.timeouts(Duration::MAX).total);
@@ -36,8 +47,7 @@ impl Dispatcher {
         if !ends_suspicion && limit.is_none() {
             return;
         }
-        let request = Request::new(RequestId(0), 0, 0, PROBE);
-        let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
+        let probe = self.ask_probe(node, deadline);
         let detector = Arc::clone(&self.detector);
         let settings = self.settings.clone();
         tokio::spawn(async move {
@@ -58,9 +68,13 @@ impl Dispatcher {
 }
 
 impl CallState<'_> {
-    /// When to ask a second node, if this request may be sent twice and its usual latency is known.
-    pub(super) fn first_hedge_at(&self) -> Option<Instant> {
+    /// When to ask a second node, if this request may be sent twice and its usual latency is known. A write that
+    /// is not hedged checks its node instead.
+    pub(super) fn first_hedge_at(&mut self) -> Option<Instant> {
         let dispatcher = self.dispatcher;
+        if self.is_unhedged_write() {
+            return Some(deadline_after(dispatcher.late_after()));
+        }
         let usual = dispatcher.latencies(&self.call.verb)?.hedge_delay(&self.candidates);
         let (delay, is_settled) = match usual {
             Some(estimate) => estimate,
@@ -77,25 +91,50 @@ impl CallState<'_> {
                 return None;
             }
             Verb::Update(_) => return None,
-            // A duplicate put costs every replica a write, so it is sent only to meet the objective.
+            // A duplicate put costs every replica a write. So it leaves only a silent node as early as a get does, and a slow
+            // one to meet the objective.
+            Verb::Put(_) if is_settled && dispatcher.has_pins_and_fences() => {
+                self.patient_until = Some(deadline_after(delay.max(dispatcher.late_after())));
+                return Some(deadline_after(delay.saturating_sub(PUT_CHECK_INTERVAL)));
+            }
             _ => dispatcher.late_after(),
         };
         Some(deadline_after(delay.max(floor)))
     }
 
-    /// Asks a second node beside the first. If the budget is spent, returns when to try again.
+    fn is_unhedged_write(&self) -> bool {
+        match &self.call.verb {
+            Verb::Update(update) => update.may_write(),
+            Verb::Batch(items) => matches!(items.first(), Some(BatchItem::Put(..))),
+            _ => false,
+        }
+    }
+
+    /// Asks a second node beside the first. If it is too early or the budget is spent, returns when to try again.
     pub(super) fn hedge(&mut self) -> Option<Instant> {
-        let ([first], []) = (self.open_attempts.as_slice(), self.failed_attempts.as_slice()) else {
+        if self.is_unhedged_write() {
+            return self.check_unhedged();
+        }
+        if self.open_attempts.len() != 1 || !self.failed_attempts.is_empty() {
             return None;
-        };
+        }
         let dispatcher = self.dispatcher;
         let now = Instant::now();
+        if let Some(patient_until) = self.patient_until
+            && now < patient_until
+            && let Some(check_at) = self.check_put()
+        {
+            return Some(check_at.min(patient_until));
+        }
+        let first = self.open_attempts.first()?;
         let late_after = dispatcher.late_after();
-        // All requests that wait for an outlier may leave it, however many they are.
+        // All requests that wait for an outlier, or for a silent node that another has left, may leave it, however many they are.
         let outlier_until = |node| dispatcher.detector.outlier_until(node, now);
-        let is_free = outlier_until(first.candidate.address) > outlier_until(self.untried.front()?.address);
+        let is_free = outlier_until(first.candidate.address) > outlier_until(self.untried.front()?.address)
+            || (first.is_silent() && dispatcher.detector.avoids(first.candidate.address, now));
         if !is_free && !dispatcher.latencies(&self.call.verb)?.take_hedge(now - first.since >= late_after) {
-            return Some(deadline_after(NOISE.max(late_after / 4)));
+            let pause = if first.is_silent() { PUT_CHECK_INTERVAL } else { NOISE.max(late_after / 4) };
+            return Some(deadline_after(pause));
         }
         self.hedged_until = Some(first.since + first.timeouts.total);
         let second = self.untried.pop_front()?;
@@ -133,7 +172,9 @@ impl CallState<'_> {
         for attempt in std::mem::take(&mut self.open_attempts) {
             let node = attempt.candidate.address;
             let waited = now - attempt.sent_at().unwrap_or(attempt.since);
-            if waited < slow_beside(took) {
+            // The winner of a put may have had to take over from the silent node, which takes longer than a write.
+            let is_silent = attempt.is_silent();
+            if waited < slow_beside(took) && !is_silent {
                 continue;
             }
             if !attempt.is_sent() {
@@ -143,13 +184,13 @@ impl CallState<'_> {
             } else if waited >= limit {
                 latencies.refund_hedge();
                 detector.was_late(node, limit, now, settings);
-            } else if matches!(self.call.verb, Verb::Get(_)) {
+            } else if is_silent || matches!(self.call.verb, Verb::Get(_)) {
                 self.watch(attempt, deadline_after(limit.saturating_sub(waited)), limit);
             }
         }
     }
 
-    /// A read is hedged long before it is late. It stays open, to tell a hiccup from a fault, and its node is avoided meanwhile.
+    /// An attempt that was hedged long before it is late stays open, to tell a hiccup from a fault, and its node is avoided meanwhile.
     fn watch(&self, attempt: InFlight, late_at: Instant, limit: Duration) {
         let detector = Arc::clone(&self.dispatcher.detector);
         let settings = self.dispatcher.settings.clone();

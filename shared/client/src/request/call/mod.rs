@@ -4,27 +4,32 @@
 //! the same request id, which nodes deduplicate (rule P3). No attempt starts after the deadline or is given a
 //! later one. Updates are not deduplicated, so their calls have one candidate and one round.
 
+mod give_up;
 mod late;
+mod silence;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::pin;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use dynamo_transport::{LinkError, Pool};
+use dynamo_transport::Pool;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::RequestId;
 use dynamo_types::sent_once::SentOnce;
 use dynamo_types::token::Token;
 use dynamo_types::wire::rpc::{Answer, Options, Request, Response, Verb};
-use dynamo_types::wire::trace::Traced;
 use foldhash::HashMap;
 use tokio::time::{Instant, sleep_until};
 
+pub(crate) use self::give_up::final_error;
+use crate::client::in_ms;
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, AttemptError, Attempts, ClientError, is_site_unavailable};
 use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
@@ -50,6 +55,8 @@ pub(crate) struct Dispatcher {
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
     pub(crate) clock: StampClock,
+    /// Whether the cluster has protocol 8, in which replicas pin resent puts and fence coordinators (rules P3, P19).
+    has_pins_and_fences: AtomicBool,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     last_updates: Mutex<HashMap<SocketAddr, Instant>>,
     gets: Latencies,
@@ -71,6 +78,8 @@ pub(crate) struct Call {
     pub(crate) rounds_max: u32,
     /// The version of the client's map, which knows the request's bucket.
     pub(crate) map_version: u64,
+    /// When the first attempt started, if that was in an earlier call.
+    pub(crate) began: Option<Instant>,
 }
 
 impl Call {
@@ -84,6 +93,7 @@ impl Call {
             writes_at: None,
             rounds_max: 1,
             map_version: 0,
+            began: None,
         }
     }
 }
@@ -97,6 +107,8 @@ pub(crate) struct Completed {
     pub(crate) from: Candidate,
     /// Whether another attempt may have taken effect too.
     pub(crate) maybe_applied_elsewhere: bool,
+    /// Whether this attempt did not know of the others. In a bucket with siblings, it has to be resent to pin its id.
+    pub(crate) lacks_pin: bool,
 }
 
 impl Dispatcher {
@@ -110,6 +122,7 @@ impl Dispatcher {
             settings,
             throttle,
             clock,
+            has_pins_and_fences: AtomicBool::new(false),
             sent_once,
             last_updates,
             gets,
@@ -117,6 +130,10 @@ impl Dispatcher {
             updates,
             probes,
         }
+    }
+
+    fn has_pins_and_fences(&self) -> bool {
+        self.has_pins_and_fences.load(Relaxed)
     }
 
     /// When each node last completed an update.
@@ -223,6 +240,8 @@ struct CallState<'a> {
     dispatcher: &'a Dispatcher,
     call: &'a Call,
     candidates: Vec<Candidate>,
+    /// When the request's first attempt started.
+    began: Instant,
     deadline: Instant,
     /// The same by the wall clock, which keeps running while the machine is suspended.
     wall_deadline_ms: u64,
@@ -244,6 +263,8 @@ struct CallState<'a> {
     maybe_applied: bool,
     /// The retry delay that an overloaded node requested in this round.
     overloaded: Option<Duration>,
+    /// Until then, a put is hedged only if its node is silent.
+    patient_until: Option<Instant>,
     /// If the first attempt was hedged, when it times out.
     hedged_until: Option<Instant>,
     /// Whether a node has said that this read lacks owners. The call then does not wait for overdue attempts.
@@ -257,14 +278,16 @@ impl<'a> CallState<'a> {
         candidates: Vec<Candidate>,
         deadline: Instant,
     ) -> Self {
+        let now = Instant::now();
         Self {
             dispatcher,
             call,
             untried: candidates.iter().cloned().collect(),
             candidates,
+            began: call.began.unwrap_or(now),
             deadline,
             wall_deadline_ms: wall_deadline_ms(deadline),
-            next_at: Instant::now(),
+            next_at: now,
             round: 1,
             reached: false,
             unreachable: BTreeSet::new(),
@@ -273,6 +296,7 @@ impl<'a> CallState<'a> {
             failed_attempts: Vec::new(),
             maybe_applied: false,
             overloaded: None,
+            patient_until: None,
             hedged_until: None,
             are_owners_down: false,
         }
@@ -330,21 +354,30 @@ impl<'a> CallState<'a> {
         let timeouts = self.dispatcher.timeouts(self.deadline.saturating_duration_since(now));
         self.next_at = now + timeouts.connect.min(timeouts.idle);
         let pool = &self.dispatcher.pool;
-        let request = self.request_for(candidate.address);
+        let request = self.request_for(candidate.address, now);
         self.latest = Some(candidate.address);
         self.open_attempts.push(InFlight::start(pool, candidate, request, timeouts, (now, self.deadline)));
     }
 
-    /// Builds the request. Its timeout is filled in when it is sent.
-    fn request_for(&self, node: SocketAddr) -> Request {
+    /// Builds the request. Its age and timeout are as of `now`.
+    fn request_for(&self, node: SocketAddr, now: Instant) -> Request {
         let Call { id, sent_ms, ref verb, options, writes_at, .. } = *self.call;
         let sent_once = writes_at.map(|token| self.dispatcher.with_sent_once(node, |puts| puts.take(token)));
-        let mut request = Request::new(id, sent_ms, 0, verb.clone());
+        let whole_ms = |duration| u32::try_from(in_ms(duration)).unwrap_or(u32::MAX);
+        let mut request = Request::new(id, sent_ms, whole_ms(self.deadline - now), verb.clone());
         request.sent_once = sent_once.unwrap_or_default();
         request.options = options;
-        request.options.has_failed_over =
-            matches!(verb, Verb::Put(_) | Verb::Batch(_)) && self.has_silent_node();
+        request.options.age_ms = whole_ms(now - self.began);
+        if matches!(verb, Verb::Put(_) | Verb::Batch(_)) {
+            request.options.has_failed_over = self.has_silent_node();
+            request.options.is_resent |= self.has_other_attempt();
+        }
         request
+    }
+
+    /// Whether an attempt may have taken effect, or still may.
+    fn has_other_attempt(&self) -> bool {
+        self.maybe_applied || !self.open_attempts.is_empty()
     }
 
     fn has_silent_node(&self) -> bool {
@@ -423,6 +456,9 @@ impl<'a> CallState<'a> {
         self.reached |= sent;
         if let Ok(response) = &result {
             self.dispatcher.distances.reported(response.farthest_rtt_ms);
+            if response.cluster_protocol.number() >= 8 && !self.dispatcher.has_pins_and_fences() {
+                self.dispatcher.has_pins_and_fences.store(true, Relaxed);
+            }
         }
         match result {
             Ok(Response {
@@ -446,6 +482,8 @@ impl<'a> CallState<'a> {
                 }
                 let maybe_applied_elsewhere =
                     self.maybe_applied || self.open_attempts.iter().any(InFlight::is_sent);
+                let lacks_pin =
+                    !in_flight.is_resent && self.has_other_attempt() && self.dispatcher.has_pins_and_fences();
                 self.judge(candidate.address, sent_at);
                 return Some(Ok(Completed {
                     answer,
@@ -453,6 +491,7 @@ impl<'a> CallState<'a> {
                     has_local_quorums,
                     from: candidate,
                     maybe_applied_elsewhere,
+                    lacks_pin,
                 }));
             }
             Ok(Response {
@@ -500,50 +539,6 @@ impl<'a> CallState<'a> {
 
     fn is_over(&self) -> bool {
         self.open_attempts.is_empty() && !self.has_candidate()
-    }
-
-    /// The error of a call in which no attempt succeeded.
-    fn give_up(&mut self) -> ClientError {
-        if matches!(self.call.verb, Verb::Scan(_) | Verb::Records(_)) {
-            let silent = self.open_attempts.iter().map(|in_flight| &in_flight.candidate.address);
-            silent.chain(&self.unreachable).for_each(|&address| self.dispatcher.detector.give_up(address));
-        }
-        let is_update =
-            matches!(&self.call.verb, Verb::Update(update) | Verb::TraceUpdate(update) if update.may_write());
-        // An attempt that is still dialling runs in its own task, and may send at this moment.
-        let mut maybe_applied = self.maybe_applied || (is_update && !self.open_attempts.is_empty());
-        let mut reached = false;
-        for in_flight in std::mem::take(&mut self.open_attempts) {
-            let sent = in_flight.is_sent();
-            maybe_applied |= sent;
-            reached |= sent;
-            let cause = AttemptError::Silent(in_flight.since.elapsed());
-            self.failed_attempts.push(Attempt { node: in_flight.candidate.name, cause });
-        }
-        let attempts = Attempts(std::mem::take(&mut self.failed_attempts));
-        let is_put = matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)));
-        if maybe_applied && (is_put || is_update) {
-            return ClientError::OutcomeUnknown { attempts };
-        }
-        final_error(attempts, reached || maybe_applied)
-    }
-}
-
-/// The most informative error of a call that changed nothing.
-pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
-    let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.cause {
-        AttemptError::Failure(failure) => Some(failure.clone()),
-        _ => None,
-    });
-    let distrusted = attempts.0.iter().any(|attempt| {
-        use LinkError::{NotAuthorised, Refused, WrongPeer};
-        matches!(&attempt.cause, AttemptError::Link(NotAuthorised { .. } | Refused { .. } | WrongPeer { .. }))
-    });
-    match failure {
-        Some(failure) => ClientError::Failed { failure, attempts },
-        None if reached => ClientError::NoAnswer { attempts },
-        None if distrusted => ClientError::NotAuthorised { attempts },
-        None => ClientError::NoNodeReachable { attempts },
     }
 }
 
