@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use dynamo_types::id::{Boot, ClusterId, Name, NodeId};
 use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::protocol::DemandSince;
 use serde::{Deserialize, Serialize};
 
 use crate::metadata::ClusterMetadata;
@@ -57,6 +58,9 @@ pub struct PersistentState {
     /// Each peer's highest known boot number, with its incarnation id. This detects a restored store even
     /// after all nodes have restarted.
     pub incarnations: BTreeMap<NodeId, (Boot, u64)>,
+    /// The highest era whose epochs this node may have served (rule P19).
+    #[serde(with = "DemandSince::<8>")]
+    pub era: u32,
 }
 
 /// How a node was removed from the cluster.
@@ -79,6 +83,7 @@ impl PersistentState {
             eviction_notice: None,
             boot: Boot::default(),
             incarnations: BTreeMap::new(),
+            era: 0,
         }
     }
 }

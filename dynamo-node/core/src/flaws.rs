@@ -72,6 +72,12 @@ pub struct Flaws {
     pub puts_skip_queue: bool,
     /// A new coordinator does not wait for the previous one.
     pub skips_handover: bool,
+    /// Replicas accept any epoch (rule P19).
+    pub ignores_epochs: bool,
+    /// A restarted replica accepts the epochs of earlier eras (rule P19).
+    pub forgets_epochs: bool,
+    /// A late write runs like any other (rule P22).
+    pub ignores_age: bool,
     /// Updates run between the two rounds of an outranked put.
     pub frees_outranked_turn: bool,
     /// A put counts its coordinator's copy after that was found corrupt.

@@ -4,8 +4,10 @@
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Request, Verb};
+use dynamo_types::wire::update::Precondition;
 
 use super::forward::put_of;
+use super::overtaking::Arrival;
 use super::update::is_update;
 use crate::context::Context;
 use crate::record::STAMP_AGE_MAX_MS;
@@ -14,6 +16,20 @@ use crate::view::View;
 
 pub(super) fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
     cx.now.monotonic.plus_ms(u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms))
+}
+
+/// Prepares a client's request for the deductions, each of which adds to its age (rule P22).
+pub(super) fn start_clock(cx: &Context<'_>, view: View<'_>, request: &mut Request) {
+    let timeout_max_ms = u32::try_from(cx.config.request_timeout_max_ms).unwrap_or(u32::MAX);
+    request.timeout_ms = request.timeout_ms.min(timeout_max_ms);
+    // A script or transaction that loses to others reads again. Unless this node was cut off, that is only queueing.
+    if let Verb::Update(update) = &request.verb
+        && (update.reservation.is_some()
+            || matches!(update.preconditions.as_slice(), [Precondition::OneOf(_)]))
+        && view.members.schedule.cut_off < Arrival::of(cx, request).instant()
+    {
+        request.options.age_ms = 0;
+    }
 }
 
 /// The timeout of a request that has waited since then. After a long pause of this node, its client has moved on.
@@ -38,7 +54,7 @@ pub(crate) fn deduct_transit(
         && !flaw!(cx.config, restarts_timeouts)
     {
         let sent = sent.min(cx.now.monotonic);
-        request.timeout_ms = left_ms(cx, view, sent, sent.plus_ms(request.timeout_ms.into()));
+        request.shorten_to(left_ms(cx, view, sent, sent.plus_ms(request.timeout_ms.into())));
     }
 }
 

@@ -1,9 +1,9 @@
 //! Admits a request, and sends it along its [`Route`].
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::rpc::{Request, Verb};
+use dynamo_types::wire::rpc::{Answer, Request, Verb};
 
-use super::deadline::deadline_of;
+use super::deadline::{deadline_of, start_clock};
 use super::duplicates::Arrival;
 use super::forward::{Forward, put_of};
 use super::operation::{self, Operation};
@@ -12,6 +12,7 @@ use super::{Coordinator, Entry, Step, confirm, trace, update};
 use crate::context::{Caller, Context, Mark};
 use crate::ids::OpId;
 use crate::interface::input::Intake;
+use crate::interface::message::Epoch;
 use crate::record::row::Row;
 use crate::view::View;
 
@@ -22,6 +23,8 @@ pub(super) struct Holds {
     pub(super) is_limited: bool,
     /// The row of a put that has its key's turn.
     pub(super) turn: Option<Row>,
+    /// The epoch of that turn.
+    pub(super) fence: Option<Epoch>,
 }
 
 impl Coordinator {
@@ -36,7 +39,10 @@ impl Coordinator {
     ) {
         request.sent_once.drain(..).for_each(|earlier| self.never_retried.was_sent_once(earlier));
         let admitted = match caller {
-            Caller::Client(call) => self.overload.admit(cx, view, call, request, intake),
+            Caller::Client(call) => {
+                start_clock(cx, view, &mut request);
+                self.overload.admit(cx, view, call, request, intake)
+            }
             Caller::Node(_, op) if self.is_duplicate(cx, view, op, &request.verb) => None,
             Caller::Node(..) | Caller::Internal | Caller::Round => Some(request),
         };
@@ -82,25 +88,17 @@ impl Coordinator {
             Route::Map { known_version } => {
                 cx.answer(caller, view.state().version, Ok(confirm::map_after(view, known_version)));
             }
-            Route::Coordinate => self.coordinate(cx, view, caller, request, Holds { is_limited, turn: None }),
+            Route::Overtaken(result) => cx.answer(caller, view.state().version, result.map(Answer::Written)),
+            Route::Coordinate => {
+                self.coordinate(cx, view, caller, request, Holds { is_limited, turn: None, fence: None });
+            }
             Route::Forward(nodes) => self.forward(cx, view, Forward::new(cx, caller, request, nodes), false),
             Route::ForwardToQueue(nodes) => {
                 self.forward(cx, view, Forward::to_queue(cx, caller, request, nodes), is_limited_here);
             }
             Route::Delegate(row, nodes) => self.delegate(cx, view, caller, row, request, nodes),
             Route::QueuePut(row) => self.queue_put(cx, view, caller, row, request, is_limited_here),
-            Route::SecondRound(row) => {
-                self.coordinate(
-                    cx,
-                    view,
-                    caller,
-                    request,
-                    Holds { is_limited: is_limited_here, turn: Some(row) },
-                );
-            }
-            Route::FinishPlainPut(row) => {
-                self.coordinate(cx, view, caller, request, Holds { is_limited: false, turn: Some(row) });
-            }
+            Route::SecondRound(row) => self.continue_put(cx, view, caller, row, request, is_limited_here),
             Route::QueueUpdate(row) => self.queue_update(cx, view, caller, row, request),
         }
     }
@@ -118,7 +116,7 @@ impl Coordinator {
         let mark = cx.mark();
         let id = request.id;
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        let started = operation::start(cx, view, op, caller, request, &self.never_retried);
+        let started = operation::start(cx, view, op, caller, request, holds.fence, &self.never_retried);
         let (mut operation, step) = match (started, traced) {
             (Ok(started), _) => started,
             (Err(refusal), None) => return refusal.send(cx, view, caller),
@@ -131,7 +129,11 @@ impl Coordinator {
             }
             _ => {}
         }
-        let Holds { is_limited, turn } = holds;
+        let Holds { is_limited, turn, .. } = holds;
+        if let Some(access) = operation.access(cx, op) {
+            // If this node has promised a higher epoch, the put ends at its next event.
+            _ = self.promises.admit(cx, view, access);
+        }
         let entry = Entry { is_limited, has_turn: turn.is_some(), ..Entry::new(cx, op, operation, mark) };
         if let Some(row) = turn {
             self.order.put_started(row);
@@ -142,7 +144,9 @@ impl Coordinator {
     fn forward(&mut self, cx: &mut Context<'_>, view: View<'_>, mut forward: Box<Forward>, is_limited: bool) {
         let op = cx.ids.operation();
         let mark = cx.mark();
+        forward.avoid(&self.silence);
         let step = forward.start(cx, view, op);
+        forward.watch(cx, view, &mut self.silence);
         let entry = Entry { is_limited, ..Entry::new(cx, op, Operation::Forward(forward), mark) };
         self.keep_new(cx, view, entry, step);
     }

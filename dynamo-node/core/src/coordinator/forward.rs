@@ -5,7 +5,7 @@
 //! unless the put takes turns with updates (rule P19).
 
 use dynamo_types::error::{BusyCause, Failure, Outcome};
-use dynamo_types::id::NodeId;
+use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::wire::client;
 use dynamo_types::wire::frame::Traffic;
 use dynamo_types::wire::rpc::{Request, Response, Stamping, Verb};
@@ -15,6 +15,7 @@ use super::deadline::{deadline_of, left_ms};
 use super::order::POLL_MS;
 use super::resent::lacks_pin;
 use super::settings::{Overrides, Settings};
+use super::silence::Silence;
 use super::update::runs_in_rounds;
 use super::{Event, Step};
 use crate::collections::small::NodeSet;
@@ -109,6 +110,30 @@ impl Forward {
         self.current
     }
 
+    pub(super) fn request_id(&self) -> RequestId {
+        self.request.id
+    }
+
+    /// Makes a put try the silent nodes last.
+    pub(super) fn avoid(&mut self, silence: &Silence) {
+        if self.may_leave_early() && silence.is_anyone_silent() {
+            self.request.options.has_failed_over |=
+                self.candidates.last().is_some_and(|&first| silence.is_silent(first));
+            self.candidates.sort_by_key(|&node| !silence.is_silent(node));
+        }
+    }
+
+    /// Has a put's coordinator watched for silence.
+    pub(super) fn watch(&self, cx: &Context<'_>, view: View<'_>, silence: &mut Silence) {
+        if let (Verb::Put(put), Some(node)) = (&self.request.verb, self.current) {
+            silence.expect(cx, view, node, || Row::new(put.bucket, put.key.clone()));
+        }
+    }
+
+    fn may_leave_early(&self) -> bool {
+        matches!(self.request.verb, Verb::Put(_)) && !self.candidates.is_empty()
+    }
+
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.try_next(cx, view, op)
     }
@@ -127,6 +152,10 @@ impl Forward {
             }
             Event::Unreachable { node } if self.current == Some(node) => self.try_next(cx, view, op),
             Event::Unresponsive { node } if self.current == Some(node) && self.may_fail_over() => {
+                self.try_next(cx, view, op)
+            }
+            Event::Silent { node } if self.current == Some(node) && self.may_leave_early() => {
+                self.request.options.has_failed_over = true;
                 self.try_next(cx, view, op)
             }
             Event::Timer if now >= self.deadline => self.give_up(cx, view),
@@ -201,6 +230,11 @@ impl Forward {
             && put_of(&self.request.verb).is_some()
             && !view.members.responses.is_outlier(from);
         match response.result {
+            // A coordinator that was left may have been fenced by the next, whose response is still to come.
+            Err(failure) if !is_current && self.current.is_some() && failure.is_worth_retrying() => {
+                self.record_failure(failure);
+                self.wait()
+            }
             Err(failure) if failure.is_worth_retrying() && !self.candidates.is_empty() && !is_overloaded => {
                 self.record_failure(failure);
                 if is_current {
@@ -286,7 +320,7 @@ impl Forward {
             self.unmarked = Some(node);
         }
         let mut request = self.request.clone();
-        request.options.has_failed_over =
+        request.options.has_failed_over |=
             self.current.replace(node).is_some_and(|last| !view.members.is_prompt(last));
         self.asked.insert(node);
         // A request to this node itself would otherwise be overdue within the same tick.
@@ -299,6 +333,7 @@ impl Forward {
         } else {
             0
         };
+        request.shorten_to(u32::try_from(left_ms).unwrap_or(u32::MAX));
         request.timeout_ms = u32::try_from(left_ms - return_ms).unwrap_or(u32::MAX);
         cx.send(node, Body::Forward { op, request: Box::new(request), sent_us: Some(now.0) });
         self.next_at = if is_traced { self.deadline } else { now.plus_ms(self.wait_ms(cx, view, node)) };

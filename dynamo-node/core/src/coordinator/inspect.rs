@@ -58,6 +58,7 @@ impl Inspect {
                         is_poll: true,
                         wants_digest: false,
                         known_leaf: None,
+                        fence: None,
                     },
                 );
             }

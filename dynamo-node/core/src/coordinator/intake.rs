@@ -5,8 +5,9 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::wire::client;
 use dynamo_types::wire::conflict::Circumstances;
-use dynamo_types::wire::rpc::Stamping;
+use dynamo_types::wire::rpc::{Request, Stamping};
 
+use super::overtaking::Arrival;
 use super::ranking::stamp_of;
 use super::resent::needs_pin;
 use super::settings::Settings;
@@ -20,7 +21,7 @@ use crate::view::View;
 /// The maximum total size of a key's siblings, chosen so that the whole record fits in one message.
 const SIBLINGS_BYTES_MAX: u64 = 32 << 20;
 
-/// The fields that identify a request. They are the same in every retry.
+/// What identifies a request and its round. It is the same in every retry.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RequestIdentity {
     pub(super) id: RequestId,
@@ -28,6 +29,22 @@ pub(super) struct RequestIdentity {
     pub(super) stamping: Stamping,
     /// Set from the second attempt on.
     pub(super) is_resent: bool,
+    /// Whether a second round that is outranked is followed by another.
+    pub(super) repeats_rounds: bool,
+    pub(super) arrival: Arrival,
+}
+
+impl RequestIdentity {
+    pub(super) fn of(cx: &Context<'_>, request: &Request) -> Self {
+        Self {
+            id: request.id,
+            sent_ms: request.sent_ms,
+            stamping: request.options.stamping,
+            is_resent: request.options.is_resent,
+            repeats_rounds: request.options.repeats_rounds,
+            arrival: Arrival::of(cx, request),
+        }
+    }
 }
 
 /// The time at which expiry is evaluated: the earlier of cluster time and the client's clock, so that one
@@ -52,6 +69,7 @@ pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bo
         // Allows for skew between two nodes, and between each node and its client.
         stamps_until: Timestamp(cx.cluster_time.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
         is_all_or_nothing: false,
+        late: None,
     }
 }
 

@@ -10,12 +10,14 @@
 //! | `dispatch` | acts on that decision |
 //! | `forward`, `update::delegate` | take it to another node, which begins again at `route` |
 //! | `order` | makes it wait for its key's turn |
+//! | `overtaking` | stops it if it is a late write that could undo a later one |
 //! | `get`, `put`, `update`, `scan` | coordinate it |
 
 mod confirm;
 pub(crate) mod deadline;
 mod dispatch;
 mod duplicates;
+mod event;
 mod forward;
 mod get;
 mod hedging;
@@ -25,6 +27,7 @@ mod never_retried;
 mod operation;
 mod order;
 mod overload;
+mod overtaking;
 mod put;
 mod ranking;
 pub(crate) mod reading;
@@ -34,6 +37,7 @@ mod resent;
 mod route;
 mod scan;
 mod settings;
+mod silence;
 mod sites;
 mod spread;
 mod stopwatch;
@@ -46,7 +50,7 @@ use std::collections::BTreeSet;
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
-use dynamo_types::wire::rpc::Response;
+use dynamo_types::wire::rpc::Answer;
 use dynamo_types::wire::slowlog::Timing;
 
 use crate::collections::in_flight::InFlight;
@@ -54,22 +58,25 @@ use crate::context::{Caller, Context, Mark};
 use crate::ids::OpId;
 use crate::interface::effect::Notice;
 use crate::interface::measure::Kind;
-use crate::interface::message::{Body, Held, KnownVersion, ReadValidity, ScanBatch, VoteReply};
+use crate::interface::message::{Body, Epoch};
+use crate::replica::fence::Promises;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
-use crate::version::Stamp;
 use crate::view::View;
 
 use duplicates::Duplicates;
+use event::Event;
 use hedging::Hedging;
 use never_retried::NeverRetried;
 use operation::Operation;
 use order::Order;
 use overload::Overload;
+use overtaking::RecentWrites;
 use reading::Reader;
 use resend::Acknowledgements;
+use silence::Silence;
 use trace::TraceLog;
-use update::{Updates, Waiter};
+use update::Updates;
 
 /// The parameters common to all operations.
 #[derive(Debug)]
@@ -79,14 +86,16 @@ struct RequestParams {
     reader: Reader,
     /// Empty unless the request is traced.
     log: TraceLog,
+    /// The epoch of a write that keeps its key's order, and of the read before it.
+    fence: Option<Epoch>,
 }
 
 impl RequestParams {
     /// For the read or the write of convergent updates.
-    fn for_update(cx: &Context<'_>, deadline: Instant, is_traced: bool) -> Self {
+    fn for_update(cx: &Context<'_>, deadline: Instant, fence: Option<Epoch>, is_traced: bool) -> Self {
         let reader = Reader { wall: cx.cluster_time, reads_collections: true };
         let log = if is_traced { TraceLog::enabled(cx.now) } else { TraceLog::default() };
-        Self { caller: Caller::Round, deadline, reader, log }
+        Self { caller: Caller::Round, deadline, reader, log, fence }
     }
 }
 
@@ -99,73 +108,6 @@ pub(crate) enum Step {
     Restart,
     /// Remove it.
     Done,
-}
-
-/// An input to an operation.
-#[derive(Debug)]
-enum Event {
-    Applied(Outcome),
-    Synced(Durability),
-    StoreFailed(StoreFailure),
-    /// A request joins the queue of its key.
-    Submitted(Box<Waiter>),
-    Voted {
-        from: NodeId,
-        reply: Box<VoteReply>,
-    },
-    Stored {
-        from: NodeId,
-        fallback_for: Option<NodeId>,
-        durability: Durability,
-        outranked_by: Option<Stamp>,
-    },
-    Version {
-        from: NodeId,
-        known: KnownVersion,
-    },
-    NotStored {
-        from: NodeId,
-        reason: String,
-    },
-    ReadReply {
-        from: NodeId,
-        held: Held,
-        validity: ReadValidity,
-        purge_epoch: u64,
-    },
-    Scanned {
-        from: NodeId,
-        result: Result<Box<ScanBatch>, String>,
-    },
-    Forwarded {
-        from: NodeId,
-        response: Box<Response>,
-    },
-    /// The replica rejected the record's purge epoch. The record must be reread and resent.
-    Outdated {
-        from: NodeId,
-        raised: u64,
-    },
-    /// The replica has a different placement version. The request must be retried.
-    WrongPlacement {
-        from: NodeId,
-    },
-    Unreachable {
-        node: NodeId,
-    },
-    /// A connection to the node has opened. What was sent to it without one has been dropped.
-    Connected {
-        node: NodeId,
-    },
-    /// The node has missed its failover timeout. It may still respond.
-    Unresponsive {
-        node: NodeId,
-    },
-    /// The cluster metadata has changed.
-    MetadataChanged,
-    /// This node's copy of the row is corrupt.
-    Corrupt,
-    Timer,
 }
 
 /// An operation with its id and timer.
@@ -209,6 +151,10 @@ pub(crate) struct Coordinator {
     acknowledgements: Acknowledgements,
     updates: Updates,
     order: Order,
+    silence: Silence,
+    recent_writes: RecentWrites,
+    /// They belong to the replica, which this node's own writes have to pass too.
+    pub(crate) promises: Promises,
     /// Get and put latencies, excluding time on far links. The shard drains them.
     pub(crate) answered_us: Vec<u64>,
 }
@@ -280,35 +226,25 @@ impl Coordinator {
 
     /// Routes a peer's response to its operation. Responses to finished operations are dropped.
     pub(crate) fn on_message(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+        self.silence.heard(cx, view, from);
         if let Body::Turn(turn) = body {
             return self.on_turn_message(cx, view, from, turn);
         }
         let reported = timing::reported(from, &body);
         // Any response saves an update its probe, which over a far link is a whole round trip.
-        if matches!(body, Body::Stored { .. } | Body::ReadReply { .. }) && view.members.is_far(from) {
+        let is_far_reply =
+            matches!(body, Body::Stored { .. } | Body::ReadReply { .. }) && view.members.is_far(from);
+        if is_far_reply || matches!(body, Body::Forwarded { .. }) {
             self.updates.responded.insert(from, cx.now.monotonic);
         }
-        let (op, event) = match body {
-            Body::Stored { op, fallback_for, durability, outranked_by, .. } => {
-                self.acknowledgements.note(from, op, cx.now.monotonic);
-                (op, Event::Stored { from, fallback_for, durability, outranked_by })
-            }
-            Body::NotStored { op, reason } => (op, Event::NotStored { from, reason }),
-            Body::Version((op, known)) => (op, Event::Version { from, known }),
-            Body::WrongPlacement { op } => (op, Event::WrongPlacement { from }),
-            Body::Outdated { op, raised } => (op, Event::Outdated { from, raised }),
-            Body::ReadReply { op, held, validity, purge_epoch, .. } => {
-                (op, Event::ReadReply { from, held, validity, purge_epoch })
-            }
-            Body::Scanned((op, result)) => (op, Event::Scanned { from, result }),
-            Body::Forwarded { op, response } => {
-                self.updates.responded.insert(from, cx.now.monotonic);
-                (op, Event::Forwarded { from, response })
-            }
-            Body::Voted(reply) => (reply.op, Event::Voted { from, reply }),
-            _ => return,
-        };
-        self.deliver_timed(cx, view, op, event, reported);
+        match body {
+            Body::Stored { op, .. } => self.acknowledgements.note(from, op, cx.now.monotonic),
+            Body::Fenced(fenced) => self.order.on_fenced(cx, view, fenced),
+            _ => {}
+        }
+        if let Some((op, event)) = Event::of(from, body) {
+            self.deliver_timed(cx, view, op, event, reported);
+        }
     }
 
     /// Tells every operation to stop waiting for a node.
@@ -330,16 +266,35 @@ impl Coordinator {
         }
     }
 
-    /// Lets the operations and claims that wait for a node go on without it.
+    /// Lets the operations and takeovers that wait for a node go on without it.
     pub(crate) fn unresponsive(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
-        use Operation::{Converge, Delegate, Forward, Get, Put};
+        use Operation::{Converge, Delegate, Forward, Get, Propose, Put};
         let fails_over = |operation: &Operation| {
-            matches!(operation, Get(_) | Put(_) | Converge(_) | Forward(_) | Delegate(_))
+            matches!(operation, Get(_) | Put(_) | Converge(_) | Propose(_) | Forward(_) | Delegate(_))
         };
         for op in self.matching_ids(fails_over) {
             self.deliver(cx, view, op, Event::Unresponsive { node });
         }
         self.hand_over_all(cx, view);
+    }
+
+    /// Lets puts go on without the nodes that have just stopped responding.
+    fn detect_silence(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        if self.silence.deadline().is_none_or(|due| cx.now.monotonic < due) {
+            return;
+        }
+        let mut silence = std::mem::take(&mut self.silence);
+        let is_awaited = |cx: &Context<'_>, node| {
+            self.order.recalls(cx, view, node) || self.awaited().any(|awaited| awaited == node)
+        };
+        let silent = silence.tick(cx, view, is_awaited);
+        self.silence = silence;
+        for node in silent {
+            for op in self.matching_ids(|operation| matches!(operation, Operation::Forward(_))) {
+                self.deliver(cx, view, op, Event::Silent { node });
+            }
+            self.hand_over_all(cx, view);
+        }
     }
 
     /// Applies a change of the cluster metadata to every operation.
@@ -426,6 +381,7 @@ impl Coordinator {
 
     /// Fires the expired timers.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.detect_silence(cx, view);
         self.poll_order(cx, view);
         while let Some(&(wake, number)) = self.wakes.first()
             && wake <= cx.now.monotonic
@@ -456,6 +412,7 @@ impl Coordinator {
             .map(|&(wake, _)| wake)
             .into_iter()
             .chain(self.order.poll_at)
+            .chain(self.silence.deadline())
             .chain(self.overload.deadline())
             .min()
     }
@@ -464,7 +421,8 @@ impl Coordinator {
         self.deliver_timed(cx, view, op, event, Timing::default());
     }
 
-    /// Passes an event to its operation. `reported` is the timing that the event's sender has measured.
+    /// Passes an event to its operation, unless this node's own replica has fenced that. `reported` is the timing that
+    /// the event's sender has measured.
     fn deliver_timed(
         &mut self,
         cx: &mut Context<'_>,
@@ -473,6 +431,21 @@ impl Coordinator {
         event: Event,
         reported: Timing,
     ) {
+        let entry = self.operations.get(op.number()).filter(|entry| entry.op == op);
+        if let Some(access) = entry.and_then(|entry| entry.operation.access(cx, op))
+            && let Some(Body::Fenced(fenced)) = self.promises.admit(cx, view, access)
+        {
+            self.order.on_fenced(cx, view, fenced);
+            // The key's next round takes the request, if this one ends.
+            let is_request = matches!(event, Event::Submitted(_));
+            let fenced = Event::Fenced { from: cx.me.node, is_replaced: true };
+            let events = if is_request { [event, fenced] } else { [fenced, event] };
+            return events.into_iter().for_each(|event| self.advance(cx, view, op, event, reported));
+        }
+        self.advance(cx, view, op, event, reported);
+    }
+
+    fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event, reported: Timing) {
         // Writes that wait for other sites must leave space for new requests.
         let is_crowded =
             view.members.has_remote() && 2 * self.operations.len() > cx.config.shard_operations_max();
@@ -490,6 +463,11 @@ impl Coordinator {
             Operation::Converge(_) => 4 * cx.quorum_rtt_ms,
             _ => entry.rounds.distance_ms(),
         };
+        if let (Operation::Forward(forward), Event::Forwarded { from, response }) = (&entry.operation, &event)
+            && matches!(response.result, Ok(Answer::Outranked(_)))
+        {
+            self.order.remember_keeper(forward.request_id(), *from);
+        }
         let waited = entry.operation.waiting();
         let mark = cx.mark();
         let (next_op, mut step) = entry.operation.on(cx, view, op, event, &self.acknowledgements);
@@ -510,6 +488,9 @@ impl Coordinator {
             && let Some(node) = get.take_fast_replica()
         {
             self.hedging.record_fast(node, cx.now.monotonic);
+        }
+        if let Some((row, arrival)) = entry.operation.take_blind_put() {
+            self.recent_writes.put_succeeded(row, arrival);
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         let ended_turn = match &entry.operation {
@@ -538,7 +519,7 @@ impl Coordinator {
             self.release(cx, unanswered, is_limited, distance_ms);
         }
         if let Some((row, ending)) = ended_turn {
-            self.put_ended(cx, view, row, ending);
+            self.put_ended(cx, row, ending);
         }
     }
 

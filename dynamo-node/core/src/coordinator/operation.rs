@@ -8,7 +8,9 @@ use super::deadline::deadline_of;
 use super::forward::Forward;
 use super::get::Get;
 use super::inspect::Inspect;
+use super::intake::RequestIdentity;
 use super::never_retried::NeverRetried;
+use super::overtaking::Arrival;
 use super::put::Put;
 use super::reading::Reader;
 use super::refusal::Refusal;
@@ -20,6 +22,9 @@ use super::{Event, RequestParams, Step, intake};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::interface::measure::Kind;
+use crate::interface::message::Epoch;
+use crate::record::row::Row;
+use crate::replica::fence::Access;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -44,6 +49,25 @@ impl Operation {
             Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
             Self::Forward(forward) => Some((Kind::Put, forward.queued_since()?)),
             Self::Converge(round) => Some((Kind::Put, round.unanswered_since()?)),
+            _ => None,
+        }
+    }
+
+    /// What its own replica has to admit, while it reads or writes under an epoch.
+    pub(super) fn access(&self, cx: &Context<'_>, op: OpId) -> Option<Access> {
+        let (row, fence) = match self {
+            Self::Put(put) => (put.row(), put.fence()),
+            Self::Converge(round) => (round.row(), round.fence()),
+            _ => return None,
+        };
+        Some(Access { coordinator: cx.me.node, op, token: row.token(), epoch: fence? })
+    }
+
+    /// The row and arrival of a blind put that has just succeeded.
+    pub(super) fn take_blind_put(&mut self) -> Option<(&Row, Arrival)> {
+        match self {
+            Self::Put(put) => put.take_success().map(|arrival| (put.row(), arrival)),
+            Self::Propose(proposer) => proposer.take_success().map(|arrival| (proposer.row(), arrival)),
             _ => None,
         }
     }
@@ -112,14 +136,16 @@ pub(super) fn start(
     op: OpId,
     caller: Caller,
     request: Request,
+    fence: Option<Epoch>,
     never_retried: &NeverRetried,
 ) -> Result<(Operation, Step), Refusal> {
     let deadline = deadline_of(cx, &request);
-    let Request { id, sent_ms, verb, options, .. } = request;
+    let mut identity = RequestIdentity::of(cx, &request);
+    let Request { sent_ms, verb, options, .. } = request;
     let (verb, log) = TraceLog::of(cx, verb);
     let wall = intake::reads_at(cx.cluster_time, sent_ms);
     let reader = Reader { wall, reads_collections: options.reads_collections };
-    let params = RequestParams { caller, deadline, reader, log };
+    let params = RequestParams { caller, deadline, reader, log, fence };
     match verb {
         Verb::Get(asked) => {
             let (get, step) = Get::start(cx, view, op, params, asked, options.is_poll)?;
@@ -132,8 +158,10 @@ pub(super) fn start(
         }
         Verb::Put(asked) => {
             // A trace has no way to ask for a second round.
-            let stamping = if params.log.is_enabled() { Stamping::Coordinator } else { options.stamping };
-            let identity = intake::RequestIdentity { id, sent_ms, stamping, is_resent: options.is_resent };
+            if params.log.is_enabled() {
+                identity.stamping = Stamping::Coordinator;
+            }
+            identity.repeats_rounds &= fence.is_some();
             let (put, step) = Put::start(cx, view, op, params, identity, &asked, never_retried)?;
             Ok((Operation::Put(put), step))
         }

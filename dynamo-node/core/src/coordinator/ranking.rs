@@ -1,14 +1,16 @@
 //! Makes last-writer-wins respect real order (rule P5).
 //!
 //! Replicas report a higher stamp with their acknowledgement. It may belong to a write that was acknowledged before this one began, so the
-//! write is repeated above the highest stamp of its quorum. Whatever outranks that second round is concurrent, so there is no third.
+//! write is repeated above the highest stamp of its quorum. Whatever outranks that second round is concurrent, so there is no third,
+//! unless the key's turn has passed to other writes in between (rule P19).
 
+use dynamo_types::error::Failure;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::rpc::Stamping;
 
 use super::intake::RequestIdentity;
 use crate::context::Context;
-use crate::record::{Record, STAMP_AGE_MAX_MS, Write};
+use crate::record::{Late, Record, STAMP_AGE_MAX_MS, Write};
 use crate::time::Timestamp;
 use crate::version::Stamp;
 
@@ -44,32 +46,46 @@ pub(super) enum SecondRound {
     BySender(Stamp),
     /// The sender does not support second rounds, so the coordinator writes this.
     Here(Box<Write>),
+    /// It would undo a later write (rule P22). The failure is `None` if this round was stored.
+    Never(Option<Failure>),
 }
 
-/// The first round of a last-writer-wins write.
+/// A round of a last-writer-wins write that its sender has stamped.
 #[derive(Debug)]
 pub(super) struct FirstRound {
     identity: RequestIdentity,
     outranked_by: Option<Stamp>,
+    /// The time of a second round that a write needs because of its old stamp.
+    renewal: Option<Stamp>,
+    /// Set if the write was late when it began.
+    late: Option<Late>,
     /// Kept if the sender does not support second rounds.
     write: Option<Box<Write>>,
 }
 
 impl FirstRound {
     /// `None`: this write needs no second round, whatever the replicas hold.
-    pub(super) fn of(cx: &Context<'_>, identity: RequestIdentity, write: &Write) -> Option<Self> {
+    pub(super) fn of(
+        cx: &Context<'_>,
+        identity: RequestIdentity,
+        write: &Write,
+        late: Option<Late>,
+    ) -> Option<Self> {
         let write_to_keep = match (write.policy, identity.stamping) {
-            (ConflictPolicy::Lww, Stamping::At(_)) => None,
+            (ConflictPolicy::Lww, Stamping::At(_) | Stamping::Above(_)) => None,
             (ConflictPolicy::Lww, Stamping::Coordinator) => Some(Box::new(write.clone())),
             _ => return None,
         };
         // A stamp this old may be below a tombstone that some owners have already purged.
-        let is_old = write
-            .stamp
-            .is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < cx.cluster_time.0);
+        let is_old = !matches!(identity.stamping, Stamping::Above(_))
+            && write
+                .stamp
+                .is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < cx.cluster_time.0);
         Some(Self {
             identity,
-            outranked_by: is_old.then(|| Stamp::at(cx.cluster_time)),
+            outranked_by: None,
+            renewal: is_old.then(|| Stamp::at(cx.cluster_time)),
+            late,
             write: write_to_keep,
         })
     }
@@ -81,15 +97,24 @@ impl FirstRound {
 
     /// The quorum has stored `record`. `None`: the write is complete. A traced request is never retried, so it has no duplicates.
     pub(super) fn end(self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
-        let RequestIdentity { id, sent_ms, .. } = self.identity;
+        let RequestIdentity { id, sent_ms, stamping, repeats_rounds, arrival, .. } = self.identity;
         // A reader has seen and replaced it. A second round would bring it back.
         if record.superseded.contains(id) {
             return None;
         }
         // Typed entries that survive beside it are stamped higher.
         let is_outranked_here = !record.knows(id) || record.active_typed().is_some();
+        if let Some(late) = self.late.or_else(|| arrival.late(cx, cx.cluster_time)) {
+            let is_overtaken_here = is_outranked_here && record.has_overtaken(late);
+            if is_overtaken_here || self.outranked_by.is_some_and(|rival| late.precedes(rival.wall)) {
+                return Some(SecondRound::Never((!record.knows(id)).then(|| late.failure())));
+            }
+        }
+        if matches!(stamping, Stamping::Above(_)) && !repeats_rounds {
+            return None;
+        }
         let local_rival = if is_outranked_here { record.lww_stamp() } else { None };
-        let rival = self.outranked_by.max(local_rival)?;
+        let rival = self.outranked_by.max(self.renewal).max(local_rival)?;
         let Some(mut write) = self.write else { return Some(SecondRound::BySender(rival)) };
         write.stamp = Some(rival.next_write(id));
         let may_be_duplicate = !is_traced && cx.cluster_time.0.abs_diff(sent_ms) >= NOT_YET_RETRIED_MS;

@@ -4,6 +4,7 @@
 
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
+use dynamo_types::wire::client::Written;
 use dynamo_types::wire::rpc::{Request, Stamping, Verb};
 
 use super::deadline::is_late;
@@ -22,6 +23,8 @@ pub(super) enum Route {
     Map {
         known_version: u64,
     },
+    /// A late write has been overtaken, and does not run (rule P22).
+    Overtaken(Result<Written, Failure>),
     /// This node coordinates it at once.
     Coordinate,
     /// Another node coordinates it. After silence, the next one is tried.
@@ -32,10 +35,8 @@ pub(super) enum Route {
     Delegate(Row, Vec<NodeId>),
     /// A put waits for its key's turn on this node (rule P19).
     QueuePut(Row),
-    /// The second round of a put, which has the turn already, possibly on the previous coordinator.
+    /// The second round of a put that has its key's turn. It is a plain write even if its bucket has become linearizable.
     SecondRound(Row),
-    /// A put has the turn since before its bucket became linearizable, and finishes as a plain write.
-    FinishPlainPut(Row),
     /// An update, or any request in a linearizable bucket, waits for a round of its key on this node.
     QueueUpdate(Row),
 }
@@ -76,8 +77,11 @@ impl Coordinator {
         request: &Request,
         intake: Intake,
     ) -> Route {
-        if self.order.awaits(&row, request.id) {
-            return Route::FinishPlainPut(row);
+        if self.order.awaits(view, &row, request.id) {
+            return Route::SecondRound(row);
+        }
+        if let Some(result) = self.recent_writes.result_of(cx, view, &row, request) {
+            return Route::Overtaken(result);
         }
         if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
             return Route::busy(cx, BusyCause::Requests);
@@ -93,7 +97,8 @@ impl Coordinator {
             let is_final = sites::unreachable_site(cx, view, &row).is_some();
             return Route::Refuse(Refusal { failure, is_final });
         }
-        match order::other_coordinators(cx, view, caller, &row, request, intake) {
+        let gives_way = intake == Intake::Relayed || self.order.yields(cx, view, &row);
+        match order::other_coordinators(cx, view, caller, &row, request, gives_way) {
             Err(failure) => Route::Refuse(failure.into()),
             Ok(Some(nodes)) if update::is_update(verb) && !flaw!(cx.config, resends_after_silence) => {
                 Route::Delegate(row, nodes)
@@ -117,12 +122,28 @@ impl Coordinator {
         if let Some(cause) = self.exhausted(cx, &request.verb) {
             return Route::busy(cx, cause);
         }
-        match order::other_coordinators(cx, view, caller, &row, request, intake) {
-            Err(failure) => Route::Refuse(failure.into()),
-            Ok(Some(nodes)) => Route::ForwardToQueue(nodes),
-            Ok(None) if matches!(request.options.stamping, Stamping::Above(_)) => Route::SecondRound(row),
-            Ok(None) => Route::QueuePut(row),
+        let is_second_round = matches!(request.options.stamping, Stamping::Above(_));
+        if is_second_round && self.order.awaits(view, &row, request.id) {
+            return Route::SecondRound(row);
         }
+        if let Some(result) = self.recent_writes.result_of(cx, view, &row, request) {
+            return Route::Overtaken(result);
+        }
+        let gives_way = intake == Intake::Relayed || self.order.yields(cx, view, &row);
+        let mut nodes = match order::other_coordinators(cx, view, caller, &row, request, gives_way) {
+            Ok(nodes) => nodes,
+            Err(failure) => return Route::Refuse(failure.into()),
+        };
+        if is_second_round
+            && matches!(caller, Caller::Client(_))
+            && let Some(keeper) = self.order.keeper_of(request.id)
+            && view.members.is_prompt(keeper)
+        {
+            let nodes = nodes.get_or_insert_with(|| vec![cx.me.node]);
+            nodes.retain(|&node| node != keeper);
+            nodes.insert(0, keeper);
+        }
+        nodes.map_or(Route::QueuePut(row), Route::ForwardToQueue)
     }
 
     /// Routes a request that takes no turn.

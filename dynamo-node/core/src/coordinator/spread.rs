@@ -11,6 +11,8 @@ use crate::collections::small::{NodeMap, NodeSet};
 use crate::context::Context;
 use crate::metadata::ClusterState;
 use crate::metadata::quorums::Quorums;
+use crate::ring::Nodes;
+use crate::ring::phase::majority_of;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::tally::{Tallies, Verdict};
 use crate::view::View;
@@ -24,6 +26,7 @@ struct SpreadOptions {
     /// holds. So the write needs at least the minimum configured W, whatever the client requested.
     has_joiner: bool,
     strict: bool,
+    needs_majority: bool,
     /// The size of the value. `None` if the write must be sent even over a full link.
     bytes: Option<usize>,
     #[cfg(feature = "flaws")]
@@ -89,6 +92,7 @@ impl Spread {
             quorums: settings.quorums,
             has_joiner: state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node)),
             strict: settings.strict,
+            needs_majority: settings.needs_majority,
             bytes,
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
@@ -126,13 +130,14 @@ impl Spread {
         if has_skipped && (needs_skipped || spread.tallies.verdict() == Verdict::Lost) {
             return Err(cx.busy(BusyCause::Link));
         }
-        if spread.tallies.verdict() == Verdict::Lost {
-            if !options.strict && !flaw!(options, lists_share_no_nodes) {
-                spread.tallies.borrow_nodes();
-            }
-            if spread.tallies.verdict() == Verdict::Lost {
-                return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
-            }
+        if spread.tallies.verdict() == Verdict::Lost
+            && !options.strict
+            && !flaw!(options, lists_share_no_nodes)
+        {
+            spread.tallies.borrow_nodes();
+        }
+        if spread.verdict() == Verdict::Lost {
+            return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
         }
         remote_targets(view, &spread.list, options)
             .into_iter()
@@ -363,7 +368,42 @@ impl Spread {
     }
 
     pub(super) fn verdict(&self) -> Verdict {
-        self.tallies.verdict()
+        let verdict = self.tallies.verdict();
+        if !self.options.needs_majority || self.is_majority(|owner| self.confirmed.contains_key(&owner)) {
+            verdict
+        } else if verdict != Verdict::Lost && self.may_reach_majority() {
+            Verdict::Pending
+        } else {
+            Verdict::Lost
+        }
+    }
+
+    pub(super) fn may_reach_majority(&self) -> bool {
+        self.is_majority(|owner| self.may_count(owner))
+    }
+
+    /// Whether the quorum depends on nodes that have stopped responding.
+    pub(super) fn is_stalled(&self, view: View<'_>) -> bool {
+        let responds = |node| self.confirmed.contains_key(&node) || view.members.is_responsive(node);
+        let usable = self.targets().filter(|target| self.may_count(target.node) && responds(target.node));
+        usable.count() < usize::from(self.needed())
+            || (self.options.needs_majority && !self.is_majority(responds))
+    }
+
+    /// Whether a node is an owner that decides the order, unlike a fallback or an owner in another site.
+    pub(super) fn is_local_owner(&self, node: NodeId) -> bool {
+        self.list.holders.contains(&node)
+    }
+
+    fn may_count(&self, node: NodeId) -> bool {
+        self.confirmed.contains_key(&node) || self.tallies.awaits(node)
+    }
+
+    fn is_majority(&self, counts: impl Fn(NodeId) -> bool) -> bool {
+        let is_met = |owners: &Nodes| {
+            owners.iter().filter(|&&owner| counts(owner)).count() >= majority_of(owners.len())
+        };
+        self.list.lists.iter().all(is_met)
     }
 
     fn target_of(&self, node: NodeId) -> Option<Target> {

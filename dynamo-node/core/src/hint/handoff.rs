@@ -243,7 +243,8 @@ impl Handoff {
             );
             // This saves the owner from encoding and hashing the record.
             if !is_rerouted && self.owner != cx.me.node {
-                let replicate = ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch };
+                let replicate =
+                    ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch, fence: None };
                 cx.send(self.owner, Body::ReplicateEncoded(replicate));
                 continue;
             }
@@ -256,6 +257,7 @@ impl Handoff {
                 durability,
                 refills: false,
                 purge_epoch,
+                fence: None,
             };
             for Target { node, fallback_for } in targets {
                 self.targets.insert(node);

@@ -108,6 +108,7 @@ pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
         | Body::Read { row, .. } => Some(shards.of(row.token())),
         Body::AskVote(request) => Some(shards.of(request.row.token())),
         Body::Turn(turn) => Some(shards.of(turn.token())),
+        Body::Fenced(fenced) => fenced.op.shard(shards),
         Body::Voted(reply) => reply.op.shard(shards),
         Body::Scan(asked) => Some(shards.of(asked.first)),
         Body::Forward { request, .. } => Some(shard_of_request(request, shards)),

@@ -274,6 +274,11 @@ impl ClusterState {
         self.protocol < Protocol::OLDEST_LIVE
     }
 
+    /// Whether every member checks the epochs of coordinators (rule P19).
+    pub fn has_epochs(&self) -> bool {
+        self.protocol >= Protocol::numbered(8)
+    }
+
     /// Whether all operations on a bucket go through consensus. This cannot be turned off.
     pub fn is_linearizable(&self, bucket: BucketId) -> bool {
         self.options_of(bucket).linearizable

@@ -74,6 +74,7 @@ impl DurableState {
             eviction_notice: None,
             boot,
             incarnations,
+            era: self.submitted.as_ref().map_or(0, |persisted| persisted.era),
         };
         self.submit(cx, persisted, AfterSync::Adopt { metadata, origin });
     }

@@ -3,7 +3,7 @@
 use dynamo_types::error::Failure;
 use dynamo_types::level::Durability;
 
-use super::{Effects, Node, Notice, Now, Purger, Reply, Ticket, cx, view};
+use super::{Coordinator, Effects, Node, Notice, Now, Purger, Reply, Ticket, cx, view};
 use crate::interface::message::Body;
 use crate::interface::pending::{AfterSync, Pending};
 use crate::metadata::consensus::Consensus;
@@ -137,10 +137,24 @@ impl Node {
         self.pending.remove(ticket).map(|(pending, _)| pending)
     }
 
+    /// Stores the highest known era, so that this node can serve it (rule P19).
+    pub(super) fn store_era(&mut self, now: Now, effects: &mut Effects) {
+        if view!(self).is_some_and(|view| view.state().has_epochs())
+            && let Some(era) = self.members.eras.take_due(now.monotonic, self.config.retry_after_ms)
+        {
+            let mut cx = cx!(self, now, effects);
+            self.durable_state.change(&mut cx, |persisted| persisted.era = era, AfterSync::Era(era));
+        }
+    }
+
     /// Runs the action that was waiting for the node state to be synced.
     fn on_state_synced(&mut self, now: Now, step: AfterSync, effects: &mut Effects) {
         match step {
             AfterSync::Nothing => {}
+            AfterSync::Era(era) => {
+                self.members.eras.on_synced(era);
+                self.for_each_coordinator(now, effects, &Coordinator::hand_over_all);
+            }
             AfterSync::Quarantine => {
                 if let Some(view) = view!(self) {
                     self.purger.quarantine(&mut cx!(self, now, effects), view);

@@ -55,7 +55,7 @@ impl Node {
             }
             if let Body::Forward { request, .. } = &mut early.body {
                 let deadline = early.arrived.plus_ms(request.timeout_ms.into());
-                request.timeout_ms = left_ms(&cx!(self, now, effects), view, early.arrived, deadline);
+                request.shorten_to(left_ms(&cx!(self, now, effects), view, early.arrived, deadline));
             }
             self.route_member_message(now, early.from, early.body, effects);
         }

@@ -41,7 +41,7 @@ use crate::durable::{Durable, EvictionNotice, NodeIdentity, Recovery};
 use crate::entropy::Entropy;
 use crate::hint::Hints;
 use crate::ids::Ids;
-use crate::interface::effect::{Effect, Effects, Notice, Reply, Service};
+use crate::interface::effect::{Effect, Effects, Notice, Reply};
 use crate::interface::input::Input;
 use crate::interface::message::Body;
 use crate::interface::pending::PendingTable;
@@ -53,11 +53,7 @@ use crate::metadata_sync::learning::Learning;
 use crate::metadata_sync::relocation::Relocation;
 use crate::metadata_sync::settlement::Settlement;
 use crate::metadata_sync::storage_id::StorageIdRegistration;
-use crate::peers::{
-    Addresses, Backlogs, Clocks, DepartureDrain, Distances, Incarnations, LivenessTable, Members,
-    MembershipCheck, Replicas, Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs,
-    WaitingNodes,
-};
+use crate::peers::{Members, MembershipCheck};
 use crate::purge::Purger;
 use crate::query::meter::Meter;
 use crate::record::row::Row;
@@ -200,35 +196,7 @@ impl Node {
         let shards = config.shards.ids().map(|id| Shard::new(ids.incarnation(), id)).collect();
         let mut actors = ActorDirectory::default();
         durable.actors.iter().for_each(|&actor| actors.learn(me.node, actor));
-        let members = Members {
-            me: me.node,
-            remote: BTreeSet::new(),
-            is_site_incomplete: false,
-            diverged: BTreeSet::new(),
-            rivals: Rivals::default(),
-            service: Service::default(),
-            without_votes: BTreeSet::new(),
-            integrity: BTreeMap::new(),
-            liveness: LivenessTable::default(),
-            distances: Distances::default(),
-            backlogs: Backlogs::default(),
-            responses: Responses::default(),
-            schedule: Schedule::default(),
-            send_times: SendTimes::default(),
-            replicas: Replicas::new(me.node),
-            site_backlog: SiteBacklog::default(),
-            clocks: Clocks::default(),
-            waiting: WaitingNodes::default(),
-            unknown_epochs: UnknownEpochs::default(),
-            incarnations: Incarnations::new(
-                durable.persisted.as_ref().map_or_default(|persisted| persisted.incarnations.clone()),
-            ),
-            loads: BTreeMap::new(),
-            programs: BTreeMap::new(),
-            addresses: Addresses::default(),
-            draining_since: None,
-            departure: DepartureDrain::default(),
-        };
+        let members = Members::new(me.node, durable.persisted.as_ref());
         let mut node = Self {
             me,
             boot: durable.boot,
@@ -281,6 +249,7 @@ impl Node {
         {
             node.resume(now, persisted, durable.recovery == Recovery::LostData, effects);
         }
+        node.store_era(now, effects);
         node.deliver_local_messages(now, effects);
         node.admit_background(now, effects);
         node
@@ -428,6 +397,7 @@ impl Node {
         if let Some(input) = remaining {
             self.route(now, input, effects);
         }
+        self.store_era(now, effects);
         self.resume_held_requests(now, effects);
         self.repair_corrupt_rows(now, effects);
         self.deliver_local_messages(now, effects);

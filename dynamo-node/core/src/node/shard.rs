@@ -24,6 +24,7 @@ use crate::interface::pending::{Pending, PendingTable, ReplicaStep};
 use crate::metadata_sync::acceptor;
 use crate::record::row::Row;
 use crate::replica;
+use crate::replica::fence::Access;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::view::View;
@@ -182,7 +183,7 @@ impl ShardScope<'_> {
         for mut held in self.shard.held.take_due(self.now.monotonic, self.node.is_checking_membership()) {
             let deadline = held.arrived.plus_ms(held.request.timeout_ms.into());
             self.run(|_, cx, view| {
-                held.request.timeout_ms = view.map_or(0, |view| left_ms(cx, view, held.arrived, deadline));
+                held.request.shorten_to(view.map_or(0, |view| left_ms(cx, view, held.arrived, deadline)));
             });
             self.begin(held.call, held.request, held.intake);
         }
@@ -249,7 +250,14 @@ impl ShardScope<'_> {
 
     fn synced(&mut self, ticket: Ticket, durability: Durability) {
         let (pending, disk_us) = self.take_pending(ticket);
+        let access = pending.as_ref().and_then(Access::of_write);
         self.run(|coordinator, cx, view| match (pending, view) {
+            (_, Some(view))
+                if let Some(access) = access
+                    && let Some(rejection) = coordinator.promises.rejection(cx, view, access) =>
+            {
+                cx.send(access.coordinator, rejection);
+            }
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
             (Some(Pending::Acceptor(step)), Some(view)) => {
                 replica::acceptor::synced(cx, view, *step, disk_us);
@@ -302,10 +310,15 @@ impl ShardScope<'_> {
 }
 
 fn on_message(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+    if let Some(access) = Access::of_request(from, &body)
+        && let Some(rejection) = coordinator.promises.admit(cx, view, access)
+    {
+        return cx.send(from, rejection);
+    }
     match body {
         Body::Replicate(message) => replica::store(cx, view, from, message),
         Body::ReplicateEncoded(message) => replica::store_encoded(cx, view, from, message),
-        Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf } => {
+        Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf, .. } => {
             replica::read(
                 cx,
                 view,

@@ -8,6 +8,7 @@ mod backlogs;
 mod clocks;
 mod departure;
 mod distances;
+mod eras;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod probing;
@@ -26,6 +27,7 @@ pub(crate) use backlogs::Backlogs;
 pub(crate) use clocks::Clocks;
 pub(crate) use departure::DepartureDrain;
 pub(crate) use distances::Distances;
+pub(crate) use eras::Eras;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
 pub(crate) use probing::Schedule;
@@ -45,6 +47,7 @@ use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::frame::Traffic;
 
 use crate::context::Context;
+use crate::durable::PersistentState;
 use crate::interface::effect::{Departure, Service};
 use crate::interface::load::Load;
 use crate::interface::message::{Backlog, Body, Integrity};
@@ -83,6 +86,7 @@ pub(crate) struct Members {
     pub(crate) waiting: WaitingNodes,
     pub(crate) unknown_epochs: UnknownEpochs,
     pub(crate) incarnations: Incarnations,
+    pub(crate) eras: Eras,
     /// The reported storage usage of each node, including this one.
     pub(crate) loads: BTreeMap<NodeId, Load>,
     /// The release that each peer reports.
@@ -94,6 +98,39 @@ pub(crate) struct Members {
 }
 
 impl Members {
+    pub(crate) fn new(me: NodeId, persisted: Option<&PersistentState>) -> Self {
+        Self {
+            me,
+            remote: BTreeSet::new(),
+            is_site_incomplete: false,
+            diverged: BTreeSet::new(),
+            rivals: Rivals::default(),
+            service: Service::default(),
+            without_votes: BTreeSet::new(),
+            integrity: BTreeMap::new(),
+            liveness: LivenessTable::default(),
+            distances: Distances::default(),
+            backlogs: Backlogs::default(),
+            responses: Responses::default(),
+            schedule: Schedule::default(),
+            send_times: SendTimes::default(),
+            replicas: Replicas::new(me),
+            site_backlog: SiteBacklog::default(),
+            clocks: Clocks::default(),
+            waiting: WaitingNodes::default(),
+            unknown_epochs: UnknownEpochs::default(),
+            incarnations: Incarnations::new(
+                persisted.map_or_default(|persisted| persisted.incarnations.clone()),
+            ),
+            loads: BTreeMap::new(),
+            programs: BTreeMap::new(),
+            addresses: Addresses::default(),
+            draining_since: None,
+            departure: DepartureDrain::default(),
+            eras: Eras::new(persisted.map_or(0, |persisted| persisted.era)),
+        }
+    }
+
     /// Starts over with the state of every replica, and begins the waits that go with it. Every kind of start uses this.
     pub(crate) fn enter(&mut self, state: &ClusterState, start: Start) {
         self.replicas.begin(state, start);
@@ -135,11 +172,6 @@ impl Members {
     /// Whether a node is prompt, or has not had the time to connect since this one started.
     pub(crate) fn may_answer_soon(&self, cx: &Context<'_>, node: NodeId) -> bool {
         self.is_prompt(node) || self.liveness.is_expected(cx, node)
-    }
-
-    /// Whether a node of this site is impaired, as opposed to healthy or gone.
-    pub(crate) fn has_impaired_neighbour(&self) -> bool {
-        self.liveness.up().any(|node| !self.is_far(node) && !self.is_prompt(node))
     }
 
     /// Whether another owner should coordinate because this one is an outlier. If most are, none is better.

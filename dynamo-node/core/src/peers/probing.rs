@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::interface::effect::Service;
 use crate::interface::message::{Body, ProbeReply};
 use crate::metadata::ClusterState;
+use crate::ring::phase::majority_of;
 use crate::time::{Instant, LONG_PAUSE_MS};
 
 /// Within this time of a request, near peers are probed this many times as often. Every node then notices a failure at
@@ -28,6 +29,8 @@ pub(crate) struct Schedule {
     active_until: Instant,
     /// The end of this node's last long pause.
     resumed: Instant,
+    /// When this node was last paused, or out of touch with most of its site.
+    pub(crate) cut_off: Instant,
 }
 
 impl Schedule {
@@ -89,6 +92,11 @@ impl Members {
         let (unresponsive, again) = self.responses.judge(cx, &subjects);
         self.schedule.next_tick = Some(again.min(self.schedule.next_round));
         self.apply_distances();
+        let site = state.members.keys().filter(|&&node| !self.is_remote(node));
+        let responsive = site.clone().filter(|&&node| self.is_responsive(node)).count();
+        if responsive < majority_of(site.count()) {
+            self.schedule.cut_off = now;
+        }
         Failures { unresponsive, down }
     }
 
@@ -96,6 +104,9 @@ impl Members {
         let now = cx.now.monotonic;
         let delay_ms = self.schedule.overdue_ms(cx.now.monotonic);
         self.responses.on_own_delay(self.me, now, delay_ms, delay_ms > cx.config.ping_interval_ms);
+        if delay_ms > cx.config.ping_interval_ms {
+            self.schedule.cut_off = now;
+        }
         if delay_ms >= LONG_PAUSE_MS {
             self.schedule.resumed = now;
         }
@@ -180,6 +191,7 @@ impl Members {
             lacks_votes: self.without_votes.contains(&self.me),
             is_checking: self.service != Service::Serving,
             integrity: self.integrity_of(self.me),
+            era: self.eras.highest(),
         };
         cx.send(from, Body::ProbeReply(reply));
     }
@@ -188,6 +200,7 @@ impl Members {
         self.record_own_delay(cx);
         self.set_lacks_votes(from, reply.lacks_votes);
         self.integrity.insert(from, reply.integrity);
+        self.eras.learn(reply.era);
         let now = cx.now.monotonic;
         let sent = Instant(reply.sent_us);
         let ProbeReply { disk_ms, queue_ms, .. } = reply;

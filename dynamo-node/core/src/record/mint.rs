@@ -7,7 +7,7 @@ use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::conflict::Circumstances;
 use serde::{Deserialize, Serialize};
 
-use super::{Content, Losses, Record, Sibling};
+use super::{Content, Late, Losses, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::actor::Minter;
 use crate::version::context::CausalContext;
@@ -56,6 +56,8 @@ pub struct Bounds {
     pub stamps_until: Timestamp,
     /// Whether the write loses entirely to typed entries with a higher stamp, instead of replacing only their base (rule P19).
     pub is_all_or_nothing: bool,
+    /// Set if the write must not undo a later one (rule P22).
+    pub late: Option<Late>,
 }
 
 impl Bounds {
@@ -67,6 +69,7 @@ impl Bounds {
         entries_until: Timestamp(0),
         stamps_until: Timestamp(u64::MAX),
         is_all_or_nothing: false,
+        late: None,
     };
 }
 
@@ -110,13 +113,16 @@ impl Record {
             return Ok(Minted::Duplicate);
         }
         let is_blind = write.past.clock.is_empty() && write.stamp.is_none();
-        if is_blind && write.policy == ConflictPolicy::Siblings && self.is_deleted() {
+        let is_overtaken = bounds.late.is_some_and(|late| self.has_overtaken(late));
+        if is_blind && write.policy == ConflictPolicy::Siblings && self.is_deleted() && !is_overtaken {
             write.past = self.past();
         }
         self.check_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
-        if bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp) {
+        let is_outranked =
+            bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp);
+        if is_outranked || (is_overtaken && write.policy == ConflictPolicy::Lww) {
             self.clock.insert(dot, stamp.wall);
             return Ok(Minted::Fresh { dot, losses: Losses::default() });
         }

@@ -2,7 +2,7 @@
 
 use dynamo_types::map::ConflictPolicy;
 
-use super::{Content, Record, Sibling};
+use super::{Author, Content, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::superseded::PLACEHOLDER_ID;
 use crate::version::{Actor, Dot, Stamp};
@@ -57,7 +57,18 @@ impl Record {
         has_expired
     }
 
-    /// A value that consensus changes ranks just above the old one, or it would undo a concurrent plain put or delete.
+    /// Marks the put that an update builds on as complete. If its sender failed over, another round would apply it twice.
+    /// The update must have read a majority, which shows that nothing outranks the put. Other sites cannot tell.
+    pub(crate) fn confirm_put(&mut self, author: Author) {
+        let Some((dot, put)) = self.siblings.iter().next() else { return };
+        let is_local = !author.has_sites || dot.actor.tag() == author.dot.actor.tag();
+        if self.active_typed().is_none() && put.is_under_lww() && dot.actor != Actor::CONSENSUS && is_local {
+            self.superseded.insert(put.request, self.superseded.next_generation());
+            self.superseded.bound();
+        }
+    }
+
+    /// A value that consensus changes loses to a concurrent plain put or delete. A new TTL loses to any that it has not seen.
     fn rank_for(&self, dot: Dot, new: &Sibling) -> Stamp {
         let is_value = |sibling: &Sibling| sibling.is_under_lww() && sibling.content != Content::Tombstone;
         let seen = self.lww_stamp().unwrap_or_default();
@@ -65,7 +76,8 @@ impl Record {
             && is_value(new)
             && (self.siblings.values().any(is_value) || !self.entries().is_empty())
         {
-            seen.next_update()
+            let is_renewal = self.siblings.values().any(|old| old.content == new.content);
+            if is_renewal { seen.next_update() } else { seen.next_update_at(new.stamp.wall) }
         } else {
             new.stamp.max(seen).next_write(new.request)
         }

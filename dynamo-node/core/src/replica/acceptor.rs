@@ -13,7 +13,7 @@ use crate::view::View;
 
 /// Passes a request to the store, or refuses it.
 pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: VoteRequest) {
-    let VoteRequest { op, serial, row, epoch, purge_epoch, known, question } = request;
+    let VoteRequest { op, serial, row, epoch, purge_epoch, known, question, fence } = request;
     let kind = match question {
         Question::Probe | Question::Read => VoteKind::Read,
         Question::Vote(Motion::Prepare(ballot)) => VoteKind::Prepare(ballot),
@@ -21,8 +21,17 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
         Question::Vote(Motion::Commit(ballot, None)) => VoteKind::BareCommit(ballot),
         Question::Vote(Motion::Commit(..)) => VoteKind::Commit,
     };
-    let step =
-        Box::new(VoteStep { to: from, op, serial, row: row.clone(), epoch, known, kind, unsynced: None });
+    let step = Box::new(VoteStep {
+        to: from,
+        op,
+        serial,
+        row: row.clone(),
+        epoch,
+        known,
+        kind,
+        fence,
+        unsynced: None,
+    });
     match (question, refusal(cx, view, &step)) {
         (Question::Probe, _) if view.may_propose(&row) => {
             reply(cx, &step, KeyVote::Granted { record: None, purge_epoch }, 0);

@@ -4,6 +4,7 @@
 //! stored is rejected at once, so that the coordinator can try another node.
 
 pub(crate) mod acceptor;
+pub(crate) mod fence;
 pub(crate) mod scan;
 
 use dynamo_types::id::NodeId;
@@ -21,7 +22,7 @@ use crate::view::View;
 
 /// Stores a replicated record, as an owner or as a hint.
 pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: Replicate) {
-    let Replicate { op, row, epoch, record, fallback_for, durability, purge_epoch, .. } = request;
+    let Replicate { op, row, epoch, record, fallback_for, durability, purge_epoch, fence, .. } = request;
     cx.charge_received(op, record.value_bytes());
     let placed = view.placed(&row);
     // A sender with a newer placement knows better whether this node is still an owner.
@@ -52,13 +53,14 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
         row: row.clone(),
         fallback_for,
         outranked_by: None,
+        fence,
     });
     cx.update_row(view.row_op(row, durability, kind), pending);
 }
 
 /// Stores a pre-encoded record, as an owner.
 pub(crate) fn store_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: ReplicateEncoded) {
-    let ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch } = request;
+    let ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch, fence } = request;
     cx.charge_received(op, encoded.bytes().len());
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, view.is_holder(&row, cx.me.node)) {
         return cx.send(from, refusal);
@@ -69,6 +71,7 @@ pub(crate) fn store_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, 
         row: row.clone(),
         fallback_for: None,
         outranked_by: None,
+        fence,
     });
     cx.update_row(view.row_op(row, durability, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
 }
@@ -186,7 +189,7 @@ pub(crate) fn synced(
     durability: Durability,
     disk_us: u32,
 ) {
-    if let &ReplicaStep::Store { to, op, ref row, fallback_for, outranked_by } = step {
+    if let &ReplicaStep::Store { to, op, ref row, fallback_for, outranked_by, .. } = step {
         // It is measured here because a store need not report an uneventful merge as applied.
         if view.members.is_remote(to) {
             let partition = view.partition_of(row);

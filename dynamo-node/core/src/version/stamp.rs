@@ -1,7 +1,7 @@
 //! Hybrid logical clock timestamps, for last-writer-wins and for display (rule P5).
 
 use dynamo_types::id::RequestId;
-use dynamo_types::wire::rpc::Rank;
+use dynamo_types::wire::rpc::{LATE_MS, Rank};
 use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
@@ -55,6 +55,11 @@ impl Stamp {
     /// The stamp of a conditional change of the value with this stamp.
     pub(crate) fn next_update(self) -> Self {
         self.plus(UPDATE_GAP)
+    }
+
+    /// Like [`Self::next_update`], but above the writes that arrived well before this time (rule P22).
+    pub(crate) fn next_update_at(self, wall: Timestamp) -> Self {
+        self.next_update().max(Self::at(Timestamp(wall.0.saturating_sub(LATE_MS))))
     }
 
     fn plus(self, steps: u32) -> Self {

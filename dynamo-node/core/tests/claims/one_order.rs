@@ -2,7 +2,7 @@
 
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
-use dynamo_core::interface::message::Body;
+use dynamo_core::interface::message::{Body, Turn};
 use dynamo_core::version::Actor;
 use dynamo_types::error::Failure;
 use dynamo_types::id::{NodeId, RequestId};
@@ -94,7 +94,7 @@ fn nodes_that_disagree_on_the_coordinator_take_turns() {
 }
 
 #[test]
-fn a_stable_cluster_claims_a_partition_once() {
+fn a_stable_cluster_takes_a_partition_over_once() {
     let (mut fixture, nodes) = cluster();
     fixture.put(nodes[0], KEY, "0");
     fixture.delivered.clear();
@@ -142,12 +142,12 @@ fn a_put_succeeds_behind_an_update_that_has_no_majority() {
 }
 
 #[test]
-fn writes_go_on_when_the_coordinator_dies_or_claims_are_lost() {
+fn writes_go_on_when_the_coordinator_dies_or_recalls_are_lost() {
     let (mut fixture, [a, b, c, d]) = cluster();
     fixture.put(a, KEY, "1");
     fixture.run_for(50);
     fixture.stop(a);
-    fixture.is_lost = |body| matches!(body, Body::Turn(_));
+    fixture.is_lost = |body| matches!(body, Body::Turn(Turn::Recall { .. }));
     fixture.put(c, KEY, "2");
     assert_eq!(execute(&mut fixture, d, INCR), Output::Integer(3));
     assert_eq!(fixture.get(b, KEY), ["3"]);

@@ -11,7 +11,6 @@ use crate::ids::OpId;
 use crate::record::Read;
 use crate::record::row::Row;
 use crate::tally::Verdict;
-use crate::time::Instant;
 use crate::view::View;
 
 impl Get {
@@ -20,11 +19,10 @@ impl Get {
         cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
-        (row, settings): (&Row, Settings),
-        deadline: Instant,
-        is_traced: bool,
+        params: RequestParams,
+        row: &Row,
+        settings: Settings,
     ) -> (Box<Self>, Step) {
-        let params = RequestParams::for_update(cx, deadline, is_traced);
         let mut get = Self::new(cx, view, params, row.clone(), settings);
         let step = get.ask(cx, view, op).map_or(Step::Done, |()| Step::Wait(get.next_wake()));
         (get, step)

@@ -29,7 +29,7 @@ use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::interface::measure::Kind;
-use crate::interface::message::Held;
+use crate::interface::message::{Epoch, Held};
 use crate::record::row::Row;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::store::{Found, Outcome, StoreFailure};
@@ -51,6 +51,7 @@ pub(super) struct Get {
     pub(super) is_poll: bool,
     row: Row,
     settings: Settings,
+    fence: Option<Epoch>,
     list: PreferenceList,
     /// A replica that responded early when all were queried. The coordinator takes it to rank replicas.
     fast_replica: Option<NodeId>,
@@ -91,7 +92,7 @@ impl Get {
         row: Row,
         settings: Settings,
     ) -> Box<Self> {
-        let RequestParams { caller, deadline, reader, log } = params;
+        let RequestParams { caller, deadline, reader, log, fence } = params;
         let list = list_for(view, &row, caller == Caller::Internal);
         let mut needed = settings.quorums.for_list(view.state(), &list.readers).r();
         if caller == Caller::Internal {
@@ -110,6 +111,7 @@ impl Get {
             list,
             row,
             settings,
+            fence,
             fast_replica: None,
             newest_epoch: 0,
             memory_refusals: 0,
@@ -212,6 +214,10 @@ impl Get {
                 if self.on_response(cx, view, from, response) {
                     return self.start_over();
                 }
+            }
+            Event::Fenced { from, .. } => {
+                self.log.failed(cx.now, from, &"restarted since this read began");
+                self.attempt.tally.discount(from);
             }
             Event::Unreachable { node } => {
                 self.log.unreachable(cx.now, node);

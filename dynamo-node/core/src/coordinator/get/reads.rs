@@ -136,7 +136,11 @@ impl Get {
             // Only a hedged read saves the replica its disk read. The others also find corrupt copies.
             let known_leaf =
                 if self.hedge.is_planned && known.is_some() { self.attempt.known_leaf } else { None };
-            cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf });
+            let fence = if target.fallback_for.is_none() { self.fence } else { None };
+            cx.send(
+                target.node,
+                Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf, fence },
+            );
         }
     }
 }

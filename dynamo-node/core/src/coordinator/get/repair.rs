@@ -158,6 +158,7 @@ impl Get {
                     durability: Durability::Synced,
                     refills: false,
                     purge_epoch,
+                    fence: None,
                 };
                 cx.send(owner, Body::Replicate(replicate));
             }

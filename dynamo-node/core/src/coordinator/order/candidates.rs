@@ -11,27 +11,26 @@ use crate::coordinator::deadline::is_abandoned;
 use crate::coordinator::forward::minting_fallbacks;
 use crate::coordinator::settings::Settings;
 use crate::coordinator::update::{convergent, copies_value, is_update};
-use crate::interface::input::Intake;
 use crate::record::row::Row;
 use crate::ring::phase::majority_of;
 use crate::view::View;
 
 /// The nodes to try for a request that takes turns; `None`: this node coordinates it. After a failure, the node that
-/// forwarded the request tries the next owner.
+/// forwarded the request tries the next owner. `gives_way` puts this node last.
 pub(in crate::coordinator) fn other_coordinators(
     cx: &Context<'_>,
     view: View<'_>,
     caller: Caller,
     row: &Row,
     request: &Request,
-    intake: Intake,
+    gives_way: bool,
 ) -> Result<Option<Vec<NodeId>>, Failure> {
     let me = cx.me.node;
     let state = view.state();
     let verb = &request.verb;
     match caller {
         Caller::Client(_) if state.buckets.contains_key(&row.bucket()) => {
-            let nodes = candidates(view, row, verb, intake == Intake::Relayed);
+            let nodes = candidates(view, row, verb, gives_way);
             Ok(nodes.first().is_some_and(|&first| first != me).then_some(nodes))
         }
         Caller::Node(from, _) if from != me && is_abandoned(cx, request) => {
@@ -47,7 +46,7 @@ pub(in crate::coordinator) fn other_coordinators(
     }
 }
 
-/// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
+/// The nodes that could coordinate a request, the best first.
 fn candidates(view: View<'_>, row: &Row, verb: &Verb, gives_way: bool) -> Vec<NodeId> {
     let members = view.members;
     let readers = view.local_readers_of(row);
@@ -87,8 +86,20 @@ pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId
             && view.state().placed(partition).readers().contains(&node))
 }
 
-pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
-    let partition = view.partition_of(row);
-    let owners = view.local_readers_of(row);
+pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, partition: PartitionId) -> bool {
+    let owners = view.local_readers(partition);
     owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
+}
+
+/// Whether a write gives up the key's order, because it would wait for a majority in vain. A node that reaches nobody
+/// keeps waiting: what it stored alone would merge with later writes.
+pub(super) fn gives_up_order(cx: &Context<'_>, view: View<'_>, row: &Row, settings: Settings) -> bool {
+    if has_majority(cx, view, view.partition_of(row)) {
+        return false;
+    }
+    let owners = view.local_readers_of(row);
+    let not_down = owners.iter().filter(|&&owner| view.members.is_not_down(owner)).count();
+    !view.state().has_epochs()
+        || not_down < majority_of(owners.len())
+        || settings.has_responsive_quorum(view, row)
 }

@@ -5,14 +5,16 @@
 //! | `candidates` | chooses a key's coordinator |
 //! | `puts` | takes a put through both its rounds |
 //! | `queue` | makes puts, updates and scripts take turns on a key |
-//! | `claim` | keeps two nodes from coordinating a partition at once |
+//! | `tenure` | takes one partition over from its earlier coordinators |
+//! | `handover` | drives those takeovers |
 //!
-//! Every wait is bounded. After a timeout writes run concurrently, and merge by rules P5, P17 and P18.
+//! The replicas' half of the rule is `replica::fence`.
 
 mod candidates;
-mod claim;
+mod handover;
 mod puts;
 mod queue;
+mod tenure;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,17 +22,20 @@ use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::token::PartitionId;
 
-use self::candidates::has_majority;
 pub(super) use self::candidates::other_coordinators;
-use self::claim::{Grants, handover_ms};
+use self::candidates::{gives_up_order, has_majority};
+use self::handover::{epoch_of, is_fenced};
+use self::puts::put_gives_up_order;
 pub(super) use self::puts::row_of_put;
 use self::queue::{Kept, KeyQueue, Kind, Queued, Write};
+use self::tenure::{Permit, Tenure};
 use super::deadline::left_ms;
 use super::dispatch::Holds;
-use super::update::Waiter;
+use super::update::{Waiter, unavailable};
 use super::{Coordinator, refuse};
 use crate::context::Context;
-use crate::interface::message::Turn;
+use crate::interface::message::Epoch;
+use crate::record::is_additive;
 use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -41,17 +46,19 @@ pub(super) const POLL_MS: u64 = 25;
 /// How many completed puts a shard remembers.
 const COMPLETED_MAX: usize = 1_024;
 
-/// The queues and grants of one shard.
+/// The queues and tenures of one shard.
 #[derive(Debug, Default)]
 pub(super) struct Order {
     keys: BTreeMap<Row, KeyQueue>,
-    grants: BTreeMap<PartitionId, Grants>,
-    /// The partitions with an open claim.
+    tenures: BTreeMap<PartitionId, Tenure>,
+    /// The partitions with a takeover under way.
     contested: BTreeSet<PartitionId>,
     /// The keys whose turn may pass on once the current input is handled.
     pub(super) changed: Vec<Row>,
     /// The latest puts that succeeded.
     completed: VecDeque<RequestId>,
+    /// The latest forwarded puts that need a second round, and where.
+    keepers: VecDeque<(RequestId, NodeId)>,
     /// The requests in all queues.
     pub(super) waiting: usize,
     pub(super) poll_at: Option<Instant>,
@@ -60,11 +67,6 @@ pub(super) struct Order {
 impl Order {
     pub(super) fn is_empty(&self) -> bool {
         self.keys.is_empty()
-    }
-
-    /// Whether the key's turn is kept for the second round of this put.
-    pub(super) fn awaits(&self, row: &Row, put: RequestId) -> bool {
-        self.keys.get(row).is_some_and(|key| key.outranked.iter().any(|(id, _)| *id == put))
     }
 
     pub(super) fn put_started(&mut self, row: Row) {
@@ -90,23 +92,13 @@ impl Order {
         self.completed.push_front(put);
     }
 
-    fn grants_of(&mut self, partition: PartitionId) -> &mut Grants {
-        self.grants.entry(partition).or_insert_with(|| Grants::new(partition))
-    }
-
-    fn may_coordinate(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
-        !needs_grants(view, row)
-            || flaw!(cx.config, skips_handover)
-            || self.grants_of(view.partition_of(row)).is_held(cx, view)
-    }
-
     fn poll_soon(&mut self, cx: &Context<'_>) {
         self.poll_at.get_or_insert(cx.now.monotonic.plus_ms(POLL_MS));
     }
 }
 
-/// In a converted bucket, the grants exclude plain writes by members that have yet to learn of the conversion.
-fn needs_grants(view: View<'_>, row: &Row) -> bool {
+/// In a converted bucket, the takeover waits for the plain writes of members that have yet to learn of the conversion.
+fn needs_tenure(view: View<'_>, row: &Row) -> bool {
     let state = view.state();
     let bucket = row.bucket();
     state.is_ordered(bucket) || state.is_converted(bucket) || state.has_local_conditions(bucket)
@@ -124,6 +116,9 @@ fn rows_in<'a, T>(
 impl Coordinator {
     /// Starts or queues an update, or any request in a linearizable bucket.
     pub(super) fn order_update(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiter: Waiter) {
+        if waiter.update().is_some_and(|update| update.may_write() && !is_additive(update)) {
+            self.recent_writes.update_began(&row, waiter.arrival());
+        }
         let (reservation, is_read) = waiter.update().map_or((None, false), |update| {
             (update.reservation, update.operations.is_empty() && update.returns_contents)
         });
@@ -138,26 +133,43 @@ impl Coordinator {
         if has_turn {
             self.order.changed.push(row.clone());
         }
-        let may_start = if has_turn {
-            self.order.may_coordinate(cx, view, &row)
-        } else {
-            kind == Kind::Update && self.is_free(cx, view, &row, kind)
-        };
-        if may_start {
-            self.enqueue(cx, view, row, [waiter].into());
+        if is_fenced(view, &row) && gives_up_order(cx, view, &row, waiter.settings) {
+            return self.start_updates(cx, view, &row, [waiter].into(), None);
+        }
+        let permit = self.permit(cx, view, &row);
+        if permit.allows(kind) && (has_turn || (kind == Kind::Update && self.is_free(&row, kind))) {
+            self.start_updates(cx, view, &row, [waiter].into(), epoch_of(view, &row, permit.number()));
         } else {
             let deadline = waiter.deadline;
             self.wait(cx, view, row, (Write::Update(Box::new(waiter)), kind), deadline);
         }
     }
 
-    /// Whether a new request may start at once.
-    fn is_free(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row, kind: Kind) -> bool {
+    fn start_updates(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: &Row,
+        mut waiters: VecDeque<Waiter>,
+        fence: Option<Epoch>,
+    ) {
+        if fence.is_none() && is_fenced(view, row) {
+            let exact;
+            (exact, waiters) = waiters.into_iter().partition(Waiter::is_exact);
+            exact.into_iter().for_each(|waiter| waiter.fail(cx, view, row, &unavailable(view)));
+        }
+        for waiter in &mut waiters {
+            waiter.fence = fence;
+            waiter.has_one_coordinator = self.order.is_held_since(view, row, waiter.arrival().cutoff());
+        }
+        self.enqueue(cx, view, row.clone(), waiters);
+    }
+
+    /// Whether a new request need not wait for the key's turn.
+    fn is_free(&self, row: &Row, kind: Kind) -> bool {
         let idle = KeyQueue::default();
         let key = self.order.keys.get(row).unwrap_or(&idle);
-        key.waiting.is_empty()
-            && key.admits(kind, self.updates.turn_of(row).is_some())
-            && self.order.may_coordinate(cx, view, row)
+        key.waiting.is_empty() && key.admits(kind, self.updates.turn_of(row).is_some())
     }
 
     fn wait(
@@ -182,11 +194,9 @@ impl Coordinator {
         while let Some(row) = self.order.changed.pop() {
             let partition = view.partition_of(&row);
             if self.order.keys.get(&row).is_some_and(|key| !key.waiting.is_empty()) {
-                if self.order.may_coordinate(cx, view, &row) {
-                    self.next_turn(cx, view, &row);
-                } else {
-                    self.order.grants_of(partition).claim(cx);
-                    self.order.contested.insert(partition);
+                match self.permit(cx, view, &row) {
+                    Permit::Nothing => self.take_over(cx, view, partition),
+                    permit => self.next_turn(cx, view, &row, permit),
                 }
             }
             if self.order.contested.contains(&partition) {
@@ -201,10 +211,11 @@ impl Coordinator {
     }
 
     /// Starts the oldest waiting request if it may run, and with it all of its kind.
-    fn next_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row) {
+    fn next_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row, permit: Permit) {
         let has_updates = self.updates.turn_of(row).is_some();
         let Some(key) = self.order.keys.get_mut(row) else { return };
-        let next = key.waiting.front().map(|next| (next.kind, next.caller()));
+        let next =
+            key.waiting.iter().find(|next| permit.allows(next.kind)).map(|next| (next.kind, next.caller()));
         let is_linearizable = view.state().is_linearizable(row.bucket());
         let runs_as = |kind| if kind == Kind::Put && is_linearizable { Kind::Update } else { kind };
         let Some((kind, caller)) = next.filter(|&(kind, _)| key.admits(runs_as(kind), has_updates)) else {
@@ -213,11 +224,21 @@ impl Coordinator {
         if let Kind::Reserve(number) = kind {
             key.reservation = Some((number, Kept { since: cx.now.monotonic, caller }));
         }
-        let batch = key.take(|queued| queued.kind == kind);
-        self.start_queued(cx, view, row, batch);
+        let batch = match permit {
+            Permit::Puts(_) => key.take(|queued| queued.kind == kind),
+            _ => key.take_turn(kind),
+        };
+        self.start_queued(cx, view, row, batch, epoch_of(view, row, permit.number()));
     }
 
-    fn start_queued(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row, batch: VecDeque<Queued>) {
+    fn start_queued(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: &Row,
+        batch: VecDeque<Queued>,
+        fence: Option<Epoch>,
+    ) {
         self.order.waiting -= batch.len();
         self.order.changed.push(row.clone());
         // The bucket may have been converted while they waited.
@@ -226,16 +247,19 @@ impl Coordinator {
         for queued in batch {
             let left_ms = left_ms(cx, view, queued.since, queued.deadline);
             match queued.write {
+                _ if left_ms == 0 && !has_majority(cx, view, view.partition_of(row)) => {
+                    cx.answer(queued.caller(), view.state().version, Err(unavailable(view)));
+                }
                 _ if left_ms == 0 => refuse(cx, view, queued.caller(), BusyCause::Late),
                 Write::Put(caller, mut request) => {
-                    request.timeout_ms = left_ms;
+                    request.shorten_to(left_ms);
                     if is_linearizable {
                         match Waiter::new(cx, view, caller, row, *request) {
                             Ok(waiter) => updates.push_back(waiter),
                             Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
                         }
                     } else {
-                        let holds = Holds { is_limited: false, turn: Some(row.clone()) };
+                        let holds = Holds { is_limited: false, turn: Some(row.clone()), fence };
                         self.coordinate(cx, view, caller, *request, holds);
                     }
                 }
@@ -245,87 +269,28 @@ impl Coordinator {
                 }
             }
         }
-        self.enqueue(cx, view, row.clone(), updates);
+        self.start_updates(cx, view, row, updates, fence);
     }
 
-    pub(super) fn on_turn_message(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, turn: Turn) {
-        let partition = view.state().partitions.of(turn.token());
-        match turn {
-            Turn::Claim { ticket, .. } => self.order.grants_of(partition).claimed_by(from, ticket),
-            Turn::Grant { ticket, .. } => self.order.grants_of(partition).granted_by(view, from, ticket),
-            Turn::Completed { row, put } => {
-                self.order.remember_completed(put);
-                if self.order.keys.get_mut(&row).is_some_and(|key| key.complete(put)) {
-                    self.order.changed.push(row);
-                }
-            }
-        }
-        self.hand_over(cx, view, partition);
-    }
-
-    pub(super) fn hand_over_all(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        for partition in self.order.contested.clone() {
-            self.hand_over(cx, view, partition);
-        }
-    }
-
-    /// Advances the claims on a partition. One that succeeds gives each key a turn, however many others are waiting.
-    fn hand_over(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
-        let grants = self.order.grants_of(partition);
-        if grants.is_wanted(cx.me.node) && (grants.is_overdue(cx) || !self.is_writing(view, partition)) {
-            self.order.grants_of(partition).grant(cx, view);
-        }
-        if self.order.grants_of(partition).pursue(cx, view) {
-            let rows: Vec<Row> =
-                rows_in(&self.order.keys, view, partition).map(|(row, _)| row.clone()).collect();
-            rows.iter().for_each(|row| self.next_turn(cx, view, row));
-        }
-        if self.order.grants_of(partition).is_settled() {
-            self.order.contested.remove(&partition);
-        } else {
-            self.order.contested.insert(partition);
-            self.order.poll_soon(cx);
-        }
-    }
-
-    /// Whether a write is running that the next coordinator could miss.
-    fn is_writing(&self, view: View<'_>, partition: PartitionId) -> bool {
-        rows_in(&self.order.keys, view, partition).any(|(_, key)| key.has_puts())
-            || rows_in(&self.updates.turns, view, partition).any(|(row, _)| needs_grants(view, row))
-    }
-
-    /// Applies the timeouts. A put that cannot get its turn runs without it, so that the key stays writable.
+    /// Applies the timeouts, and starts the writes that have lost their majority, so that the key stays writable.
     pub(super) fn poll_order(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         if self.order.poll_at.take_if(|at| *at <= now).is_none() {
             return;
         }
         self.hand_over_all(cx, view);
-        let mut overdue = Vec::new();
-        let handover_ms = handover_ms(view);
-        // Under a fault, any turn may depend on the impaired node, and a put's latency comes before its order.
-        let wait_max_ms = if view.members.has_impaired_neighbour() {
-            handover_ms + cx.config.reroute_after_ms / 3
-        } else {
-            cx.config.retry_after_ms
-        };
+        let mut unordered = Vec::new();
         for (row, key) in self.order.keys.iter_mut().filter(|(_, key)| key.needs_polling()) {
             key.expire(cx, view);
-            let wait_max_ms = if has_majority(cx, view, row) { wait_max_ms } else { 0 };
-            let grants = self.order.grants.get(&view.partition_of(row));
-            let held_up_since = grants.and_then(|grants| grants.held_up_since(cx, view));
-            let is_overdue = |queued: &Queued| {
-                let is_urgent = held_up_since.is_some() || queued.has_failed_over();
-                // The lagging node's handover time began with the claim, and this put has waited for it already.
-                let since = match held_up_since {
-                    Some(claimed) if queued.has_failed_over() => claimed.min(queued.since),
-                    _ => queued.since,
-                };
-                let wait_ms = if is_urgent { handover_ms.min(wait_max_ms) } else { wait_max_ms };
-                now >= queued.deadline || (queued.kind == Kind::Put && now.since_ms(since) >= wait_ms)
+            let leaves_queue = |queued: &Queued| match &queued.write {
+                _ if now >= queued.deadline => true,
+                Write::Put(_, request) => put_gives_up_order(cx, view, row, request),
+                Write::Update(waiter) => {
+                    is_fenced(view, row) && gives_up_order(cx, view, row, waiter.settings)
+                }
             };
-            overdue.push((row.clone(), key.take(is_overdue)));
+            unordered.push((row.clone(), key.take(leaves_queue)));
         }
-        overdue.into_iter().for_each(|(row, batch)| self.start_queued(cx, view, &row, batch));
+        unordered.into_iter().for_each(|(row, batch)| self.start_queued(cx, view, &row, batch, None));
     }
 }

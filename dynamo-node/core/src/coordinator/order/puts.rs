@@ -1,16 +1,19 @@
 //! Gives a put its key's turn, and keeps it from its first round to the end of its second.
 
-use dynamo_types::id::RequestId;
+use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::wire::rpc::{Request, Stamping};
 
-use super::candidates::has_majority;
+use super::candidates::{gives_up_order, has_majority};
+use super::handover::{epoch_of, is_fenced};
 use super::queue::{Kept, Kind, Write};
+use super::{COMPLETED_MAX, Order};
 use crate::context::{Caller, Context};
 use crate::coordinator::Coordinator;
 use crate::coordinator::deadline::deadline_of;
 use crate::coordinator::dispatch::Holds;
 use crate::coordinator::forward::put_of;
 use crate::coordinator::put::Ending;
+use crate::coordinator::settings::{Overrides, Settings};
 use crate::interface::message::{Body, Turn};
 use crate::record::row::Row;
 use crate::view::View;
@@ -23,7 +26,33 @@ pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, reque
     let is_exempt = matches!(request.options.stamping, Stamping::Backdated(_))
         || view.local_readers_of(&row).iter().any(|&owner| view.members.is_far(owner))
         || flaw!(cx.config, puts_skip_queue);
-    (!is_exempt && has_majority(cx, view, &row)).then_some(row)
+    (!is_exempt && !put_gives_up_order(cx, view, &row, request)).then_some(row)
+}
+
+pub(super) fn put_gives_up_order(cx: &Context<'_>, view: View<'_>, row: &Row, request: &Request) -> bool {
+    let Some(put) = put_of(&request.verb) else { return false };
+    !has_majority(cx, view, view.partition_of(row))
+        && Settings::of(view.state(), row.bucket(), Overrides::from(put))
+            .ok()
+            .is_none_or(|settings| gives_up_order(cx, view, row, settings))
+}
+
+impl Order {
+    /// Whether the key's turn is kept for the second round of this put.
+    pub(in crate::coordinator) fn awaits(&self, view: View<'_>, row: &Row, put: RequestId) -> bool {
+        self.keys.get(row).is_some_and(|key| key.outranked.iter().any(|(id, _)| *id == put))
+            && (!is_fenced(view, row) || self.running_epoch(view, row).is_some())
+    }
+
+    /// Remembers the coordinator that keeps a forwarded put's turn.
+    pub(in crate::coordinator) fn remember_keeper(&mut self, put: RequestId, node: NodeId) {
+        self.keepers.truncate(COMPLETED_MAX - 1);
+        self.keepers.push_front((put, node));
+    }
+
+    pub(in crate::coordinator) fn keeper_of(&self, put: RequestId) -> Option<NodeId> {
+        self.keepers.iter().find(|(id, _)| *id == put).map(|&(_, node)| node)
+    }
 }
 
 impl Coordinator {
@@ -37,19 +66,41 @@ impl Coordinator {
         request: Request,
         is_limited: bool,
     ) {
-        if self.is_free(cx, view, &row, Kind::Put) {
-            self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row) });
+        if matches!(request.options.stamping, Stamping::Above(_)) {
+            // The coordinator of its first round would keep the turn, and with it the partition.
+            for node in view.local_members().filter(|&node| view.members.is_up(node)) {
+                cx.send(node, Body::Turn(Turn::Completed { row: row.clone(), put: request.id }));
+            }
+        }
+        let permit = self.permit(cx, view, &row);
+        if permit.allows(Kind::Put) && self.is_free(&row, Kind::Put) {
+            let fence = epoch_of(view, &row, permit.number());
+            self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
         } else {
             let deadline = deadline_of(cx, &request);
             self.wait(cx, view, row, (Write::Put(caller, Box::new(request)), Kind::Put), deadline);
         }
     }
 
+    /// Starts a second round that has its key's turn. Nothing has come between, so it is the last.
+    pub(in crate::coordinator) fn continue_put(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        row: Row,
+        mut request: Request,
+        is_limited: bool,
+    ) {
+        request.options.repeats_rounds = false;
+        let fence = self.order.running_epoch(view, &row);
+        self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
+    }
+
     /// Ends a put's turn after its response, unless a second round will follow.
     pub(in crate::coordinator) fn put_ended(
         &mut self,
         cx: &mut Context<'_>,
-        view: View<'_>,
         row: Row,
         (id, ending): (RequestId, Ending),
     ) {
@@ -63,18 +114,15 @@ impl Coordinator {
         key.running_puts = key.running_puts.saturating_sub(1);
         match ending {
             // No second round follows a duplicate of a put that has completed.
-            Ending::Outranked(caller)
-                if !order.completed.contains(&id) && !flaw!(cx.config, frees_outranked_turn) =>
+            Ending::Outranked { caller, is_first_round }
+                if !(is_first_round && order.completed.contains(&id))
+                    && !flaw!(cx.config, frees_outranked_turn) =>
             {
                 key.outranked.push((id, Kept { since: cx.now.monotonic, caller }));
             }
-            Ending::Outranked(_) | Ending::Failed => {}
-            Ending::Written { is_second_round } => {
-                if !key.complete(id) && is_second_round {
-                    for node in view.local_members().filter(|&node| view.members.liveness.is_up(node)) {
-                        cx.send(node, Body::Turn(Turn::Completed { row: row.clone(), put: id }));
-                    }
-                }
+            Ending::Outranked { .. } | Ending::Failed => {}
+            Ending::Written => {
+                key.complete(id);
                 order.remember_completed(id);
             }
         }

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use dynamo_types::id::RequestId;
-use dynamo_types::wire::rpc::Request;
+use dynamo_types::wire::rpc::{LATE_MS, Request};
 
-use super::claim::handover_ms;
+use super::tenure::handover_ms;
 use crate::context::{Caller, Context};
 use crate::coordinator::update::Waiter;
 use crate::time::Instant;
@@ -42,11 +42,6 @@ impl Queued {
             Write::Update(waiter) => waiter.caller,
         }
     }
-
-    /// Whether a peer has already waited for another coordinator of this put.
-    pub(super) fn has_failed_over(&self) -> bool {
-        matches!(&self.write, Write::Put(Caller::Node(..), request) if request.options.has_failed_over)
-    }
 }
 
 /// A turn that is kept for a caller's next request.
@@ -69,6 +64,12 @@ pub(super) struct KeyQueue {
 impl KeyQueue {
     pub(super) fn has_puts(&self) -> bool {
         self.running_puts > 0 || !self.outranked.is_empty()
+    }
+
+    /// Whether a put waits that has given up on another coordinator.
+    pub(super) fn has_failed_over(&self) -> bool {
+        let has_failed_over = |queued: &Queued| matches!(&queued.write, Write::Put(_, request) if request.options.has_failed_over);
+        self.waiting.iter().any(has_failed_over)
     }
 
     /// Whether anything in it can time out.
@@ -102,6 +103,13 @@ impl KeyQueue {
         let delays = self.waiting.iter().find(|queued| !matches!(queued.kind, Kind::Reserve(_)));
         self.reservation
             .take_if(|(_, kept)| has_lapsed(*kept) || delays.is_some_and(|next| is_over(next.since)));
+    }
+
+    /// Removes and returns the requests of a kind, unless they would overtake another by too much (rule P22).
+    pub(super) fn take_turn(&mut self, kind: Kind) -> VecDeque<Queued> {
+        let passed = self.waiting.iter().find(|queued| queued.kind != kind);
+        let until = passed.map_or(Instant(u64::MAX), |passed| passed.since.plus_ms(LATE_MS / 2));
+        self.take(|queued| queued.kind == kind && queued.since <= until)
     }
 
     /// Removes and returns the matching requests.

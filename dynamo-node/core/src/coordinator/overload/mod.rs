@@ -144,7 +144,7 @@ impl Overload {
             refuse(cx, view, Caller::Client(expired.call), cause);
         }
         let mut next = self.queue.pop(|head| self.limits.obstacle(cx, view, head).is_none())?;
-        next.request.timeout_ms = left_ms(cx, view, next.since, next.deadline);
+        next.request.shorten_to(left_ms(cx, view, next.since, next.deadline));
         Some(self.count(next))
     }
 

@@ -1,12 +1,14 @@
 //! Decides when a put ends, and responds to its caller.
 
 use dynamo_types::error::{BusyCause, Failure};
+use dynamo_types::id::NodeId;
 use dynamo_types::wire::client::Written;
 use dynamo_types::wire::rpc::{self, Answer, Stamping};
 
 use super::super::Step;
 use super::super::intake::bounds;
 use super::super::ranking::SecondRound;
+use super::super::update::UNKNOWN_AFTER_MS;
 use super::Put;
 use super::phase::{Ending, Phase, Replication, Response, Round};
 use crate::context::{Caller, Context};
@@ -54,6 +56,23 @@ impl Put {
         Step::Done
     }
 
+    /// Ends a put that has lost its place in the key's order. A fallback must not complete it, so its sender retries it.
+    pub(super) fn fenced(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, is_replaced: bool) {
+        let reason =
+            if is_replaced { "has promised a later coordinator" } else { "restarted since this write began" };
+        self.log.failed(cx.now, from, &reason);
+        self.spread.discount(from);
+        if is_replaced || !self.spread.may_reach_majority() {
+            self.fail_unknown(cx, view);
+        }
+    }
+
+    fn fail_unknown(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let failure =
+            Failure::OutcomeUnknown { needed: self.spread.needed(), reached: self.spread.reached() };
+        self.fail(cx, view, failure);
+    }
+
     pub(super) fn fail(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: Failure) {
         self.respond(cx, view, Err(failure), Ending::Failed);
     }
@@ -85,18 +104,30 @@ impl Put {
             match self.end_first_round(cx) {
                 None => self.answer(cx, view),
                 Some(SecondRound::BySender(rival)) => {
-                    let ending = self.response.caller().map_or(Ending::Failed, Ending::Outranked);
+                    let is_first_round = !matches!(self.stamping, Stamping::Above(_));
+                    let ending = self
+                        .response
+                        .caller()
+                        .map_or(Ending::Failed, |caller| Ending::Outranked { caller, is_first_round });
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())), ending);
                 }
+                // Where write quorums need not overlap, the clocks decide anyway.
+                Some(SecondRound::Never(_))
+                    if 2 * self.spread.needed() <= self.settings.quorums.nominal().n() =>
+                {
+                    self.answer(cx, view);
+                }
+                Some(SecondRound::Never(Some(failure))) => self.fail(cx, view, failure),
+                Some(SecondRound::Never(None)) => self.fail_unknown(cx, view),
                 Some(SecondRound::Here(write)) => {
                     self.round = Round::Outranked(write);
                     return Step::Restart;
                 }
             }
-        } else if is_over {
-            let needed = self.spread.needed();
-            let reached = self.spread.reached();
-            self.fail(cx, view, Failure::OutcomeUnknown { needed, reached });
+        } else if is_over
+            || (self.doubts_at().is_some_and(|at| cx.now.monotonic >= at) && self.spread.is_stalled(view))
+        {
+            self.fail_unknown(cx, view);
         }
         let is_covered = self.spread.uncovered().next().is_none();
         if !self.response.is_due() && is_covered {
@@ -112,6 +143,12 @@ impl Put {
     /// could be at one site.
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         cx.now.monotonic < self.reroute_at && self.spread.awaits_owner(cx, view)
+    }
+
+    /// When updates stop waiting for unresponsive nodes. A put waits on, because it could only be retried.
+    fn doubts_at(&self) -> Option<Instant> {
+        (self.response.caller() == Some(Caller::Round))
+            .then(|| self.stopwatch.began.plus_ms(UNKNOWN_AFTER_MS))
     }
 
     fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {
@@ -138,7 +175,7 @@ impl Put {
             _ => None,
         };
         let retry_at = replication.and_then(|replication| replication.retry_at);
-        let timers = [reroute_at, resend_at, hint_at, retry_at, Some(self.deadline)];
+        let timers = [reroute_at, resend_at, hint_at, retry_at, self.doubts_at(), Some(self.deadline)];
         let ahead = timers.into_iter().flatten().filter(|&wake| wake > now);
         // All timers are in the past only if the last wake-up left work undone, so retry shortly.
         ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))
@@ -163,7 +200,6 @@ impl Put {
             fallbacks: u8::try_from(self.spread.fallbacks()).unwrap_or(u8::MAX),
             durability: self.settings.durability,
         };
-        let ending = Ending::Written { is_second_round: matches!(self.stamping, Stamping::Above(_)) };
-        self.respond(cx, view, Ok(Answer::Written(written)), ending);
+        self.respond(cx, view, Ok(Answer::Written(written)), Ending::Written);
     }
 }

@@ -14,7 +14,6 @@ use crate::ids::OpId;
 use crate::record::UpdateBatch;
 use crate::record::row::Row;
 use crate::store::OpKind;
-use crate::time::Instant;
 use crate::view::View;
 
 impl Put {
@@ -23,23 +22,21 @@ impl Put {
         cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
+        params: RequestParams,
         (row, settings): (&Row, Settings),
         batch: UpdateBatch,
-        deadline: Instant,
-        is_traced: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
         if cx.pending.is_backlogged(cx.config) {
             return Err(cx.busy(BusyCause::Store));
         }
         let read_bytes = batch.read.as_ref().map_or(0, |(record, _)| record.value_bytes());
         let bytes = read_bytes + batch.updates.iter().map(Update::value_bytes).sum::<usize>();
-        let params = RequestParams::for_update(cx, deadline, is_traced);
         let list = view.preference_list(row);
         let spread = Spread::plan(cx, view, list, settings, Some(bytes))?;
         let mut put = Self::new(cx, view, params, batch.request, (row.clone(), spread, settings), bytes);
         let (fresh, as_owner, absent) = put.prepare_store(cx, view);
         put.submit(cx, view, op, OpKind::Update { batch: Box::new(batch), fresh, as_owner, absent });
-        let step = Step::Wait(put.reroute_at.min(deadline));
+        let step = Step::Wait(put.reroute_at.min(put.deadline));
         Ok((put, step))
     }
 
@@ -51,8 +48,7 @@ impl Put {
     pub(in crate::coordinator) fn take_outcome(&mut self) -> Option<Result<(), Failure>> {
         let Response::Ready(outcome) = &self.response else { return None };
         let outcome = outcome.clone();
-        let ending =
-            if outcome.is_ok() { Ending::Written { is_second_round: false } } else { Ending::Failed };
+        let ending = if outcome.is_ok() { Ending::Written } else { Ending::Failed };
         self.response = Response::Sent(ending);
         Some(outcome)
     }

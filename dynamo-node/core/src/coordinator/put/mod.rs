@@ -22,6 +22,7 @@ pub(super) use self::phase::Ending;
 use self::phase::{Phase, Replication, Response, Round};
 use super::intake::{RequestIdentity, bounds, check_length, write_of};
 use super::never_retried::NeverRetried;
+use super::overtaking::{Arrival, is_blind};
 use super::ranking::FirstRound;
 use super::resend::{Acknowledgements, ResendTimer};
 use super::settings::{Overrides, Settings};
@@ -32,10 +33,10 @@ use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::interface::measure::Kind;
-use crate::interface::message::{Body, Replicate, ReplicateEncoded, transfer_ms};
+use crate::interface::message::{Body, Epoch, Replicate, ReplicateEncoded, transfer_ms};
 use crate::interface::pending::Pending;
 use crate::record::row::Row;
-use crate::record::{Encoded, Record, Write};
+use crate::record::{Bounds, Encoded, Record, Write};
 use crate::ring::preference::Target;
 use crate::store::{Found, OpKind, Outcome, StoreQuery, WriteResult};
 use crate::time::{Instant, Timestamp};
@@ -53,6 +54,9 @@ pub(super) struct Put {
     partition: PartitionId,
     settings: Settings,
     stamping: Stamping,
+    fence: Option<Epoch>,
+    /// The arrival of a blind last-writer-wins put, until its success has been noted (rule P22).
+    blind: Option<Arrival>,
     /// Whether this node is an owner. Otherwise it coordinates as a fallback.
     as_owner: bool,
     spread: Spread,
@@ -83,9 +87,7 @@ impl Put {
         never_retried: &NeverRetried,
     ) -> Result<(Box<Self>, Step), Failure> {
         let state = view.state();
-        let overrides =
-            Overrides { w: request.w, strict: request.strict, durability: request.durability, r: None };
-        let settings = Settings::of(state, request.bucket, overrides)?;
+        let settings = Settings::of(state, request.bucket, Overrides::from(request))?;
         let value_bytes = request.value.as_ref().map_or(0, dynamo_types::key::Value::len);
         check_length(value_bytes, settings.value_bytes_max)?;
         let row = Row::new(request.bucket, request.key.clone());
@@ -99,9 +101,21 @@ impl Put {
         let is_first_round = !matches!(identity.stamping, Stamping::Above(_));
         let spread = Spread::plan(cx, view, list, settings, is_first_round.then_some(value_bytes))?;
         let mut put = Self::new(cx, view, params, identity.id, (row, spread, settings), value_bytes);
-        put.round = FirstRound::of(cx, identity, &write).map_or(Round::Only, Round::First);
+        let mut bounds = bounds(cx, view, settings);
+        // The sender of this round may never send the next.
+        let may_be_repeated = match identity.stamping {
+            Stamping::At(_) => true,
+            Stamping::Above(_) => identity.repeats_rounds,
+            _ => false,
+        };
+        bounds.is_all_or_nothing = may_be_repeated && state.is_ordered(request.bucket);
+        if !matches!(identity.stamping, Stamping::Backdated(_)) {
+            bounds.late = identity.arrival.late(cx, cx.cluster_time);
+            put.blind = (put.fence.is_some() && is_blind(request)).then_some(identity.arrival);
+        }
+        put.round = FirstRound::of(cx, identity, &write, bounds.late).map_or(Round::Only, Round::First);
         put.stamping = identity.stamping;
-        put.store(cx, view, op, write);
+        put.store(cx, view, op, write, bounds);
         cx.counters.puts += 1;
         let step = Step::Wait(put.reroute_at.min(put.deadline));
         Ok((put, step))
@@ -115,7 +129,7 @@ impl Put {
         (row, spread, settings): (Row, Spread, Settings),
         value_bytes: usize,
     ) -> Box<Self> {
-        let RequestParams { caller, deadline, reader, log } = params;
+        let RequestParams { caller, deadline, reader, log, fence } = params;
         let as_owner = spread.list.readers.contains(&cx.me.node);
         let holders = spread.list.holders.iter().copied();
         // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
@@ -137,6 +151,8 @@ impl Put {
             row,
             settings,
             stamping: Stamping::Coordinator,
+            fence,
+            blind: None,
             as_owner,
             spread,
             stopwatch: Stopwatch::start(cx, Kind::Put, partition),
@@ -164,7 +180,7 @@ impl Put {
         self.phase = Phase::Storing;
         self.spread = spread;
         self.as_owner = as_owner;
-        self.store(cx, view, op, *write);
+        self.store(cx, view, op, *write, bounds(cx, view, self.settings));
         (op, self.conclude(cx, view))
     }
 
@@ -182,6 +198,16 @@ impl Put {
 
     pub(super) fn row(&self) -> &Row {
         &self.row
+    }
+
+    /// The epoch of the put, until it has responded.
+    pub(super) fn fence(&self) -> Option<Epoch> {
+        if self.response.is_due() { self.fence } else { None }
+    }
+
+    /// The arrival of a blind put that has just succeeded.
+    pub(super) fn take_success(&mut self) -> Option<Arrival> {
+        if matches!(self.response, Response::Sent(Ending::Written)) { self.blind.take() } else { None }
     }
 
     /// Whether other writes should go on without this one, as when W is N and one owner is slow.
@@ -214,12 +240,8 @@ impl Put {
     }
 
     /// Has the local store create the new version.
-    fn store(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write: Write) {
+    fn store(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write: Write, bounds: Bounds) {
         let (fresh, as_owner, absent) = self.prepare_store(cx, view);
-        let mut bounds = bounds(cx, view, self.settings);
-        // The sender of a first round may never send the second.
-        bounds.is_all_or_nothing =
-            matches!(self.stamping, Stamping::At(_)) && view.state().is_ordered(self.row.bucket());
         let kind = OpKind::Coordinate { write: Box::new(write), fresh, as_owner, absent, bounds };
         self.submit(cx, view, op, kind);
     }
@@ -281,6 +303,7 @@ impl Put {
                 self.spread.discount(from);
                 self.reroute(cx, view, op);
             }
+            Event::Fenced { from, is_replaced } => self.fenced(cx, view, from, is_replaced),
             Event::Unreachable { node } => {
                 self.log.unreachable(cx.now, node);
                 self.spread.discount(node);
@@ -391,9 +414,18 @@ impl Put {
         let row = self.row.clone();
         let epoch = self.spread.list.epoch;
         let durability = self.settings.durability;
+        let fence = if self.spread.is_local_owner(node) { self.fence() } else { None };
         let body = if let (Some(encoded), None) = (encoded, fallback_for) {
             let encoded = encoded.clone();
-            Body::ReplicateEncoded(ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch })
+            Body::ReplicateEncoded(ReplicateEncoded {
+                op,
+                row,
+                epoch,
+                encoded,
+                durability,
+                purge_epoch,
+                fence,
+            })
         } else {
             Body::Replicate(Replicate {
                 op,
@@ -404,6 +436,7 @@ impl Put {
                 durability,
                 refills: false,
                 purge_epoch,
+                fence,
             })
         };
         self.log.asked(cx.now, node, fallback_for);

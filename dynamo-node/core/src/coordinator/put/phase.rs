@@ -92,10 +92,11 @@ impl Response {
 /// The result reported to a put's sender.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::coordinator) enum Ending {
-    Written {
-        is_second_round: bool,
+    Written,
+    /// The caller will send another round.
+    Outranked {
+        caller: Caller,
+        is_first_round: bool,
     },
-    /// This caller will send a second round.
-    Outranked(Caller),
     Failed,
 }

@@ -16,7 +16,7 @@ use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response, siblings_of};
 use crate::record::row::Row;
 use crate::record::update::{self, Change};
-use crate::record::{Author, Ballot, Content, Encoded, History, Proposal, Record, Write};
+use crate::record::{Author, Ballot, Content, Encoded, History, Late, Proposal, Record, Write};
 use crate::time::Timestamp;
 use crate::version::{Actor, Stamp, context};
 use crate::view::View;
@@ -31,6 +31,8 @@ pub(super) struct Draft<'a> {
     /// Expiry uses the majority's earliest clock, and TTLs start at its latest, so that no lease ends early.
     earliest: Timestamp,
     latest: Timestamp,
+    /// Whether the last proposal was this node's.
+    is_own: bool,
     pub(super) is_changed: bool,
 }
 
@@ -64,6 +66,7 @@ impl<'a> Draft<'a> {
             purge_epoch,
             earliest,
             latest,
+            is_own: votes.accepted.node == cx.me.node,
             is_changed,
         })
     }
@@ -107,7 +110,15 @@ impl<'a> Draft<'a> {
             update::evaluate(update, &siblings, waiter.environment(self.view, &self.row, self.latest))?;
         let writes = change.is_some();
         if let Some(mut change) = change {
+            if let Some(late) = self.late(cx, waiter)
+                && self.record.would_be_undone(update, late)
+            {
+                return Err(late.failure());
+            }
             let author = self.author(cx, waiter);
+            if waiter.fence.is_some() && !change.is_reset {
+                self.record.confirm_put(author);
+            }
             let is_take = author.has_sites
                 && !flaw!(author, resets_taken_counters)
                 && self.record.is_taken_by(update, &change, self.earliest);
@@ -164,6 +175,12 @@ impl<'a> Draft<'a> {
                           keeps no siblings; nothing was written";
             return Err(Failure::Conflict { reason: reason.to_owned() });
         }
+        if let Some(late) = self.late(cx, waiter)
+            && !is_backdated
+            && self.record.has_overtaken(late)
+        {
+            return Err(late.failure());
+        }
         self.history.add_put(write.request, Timestamp(waiter.identity.sent_ms), self.earliest);
         self.is_changed = true;
         if !is_stale {
@@ -175,6 +192,13 @@ impl<'a> Draft<'a> {
             self.written();
         }
         Ok(())
+    }
+
+    fn late(&self, cx: &Context<'_>, waiter: &Waiter) -> Option<Late> {
+        let mut late = waiter.late(cx, self.latest)?;
+        // No tenure shows who has coordinated a linearizable key.
+        late.has_no_removals |= self.is_own && self.view.state().is_linearizable(self.row.bucket());
+        Some(late)
     }
 
     /// In a bucket that was made linearizable, an earlier plain write may still arrive. It must not become a sibling.
@@ -202,7 +226,7 @@ impl<'a> Draft<'a> {
         Author {
             dot: self.record.next_dot(actor, self.purge_epoch),
             request: waiter.identity.id,
-            wall: waiter.backdated_ms().map_or(self.latest, Timestamp),
+            wall: waiter.backdated_ms().map_or_else(|| waiter.arrival().wall(cx, self.latest), Timestamp),
             policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
             has_sites: self.view.state().merges_across_sites(self.row.bucket()),
             #[cfg(feature = "flaws")]

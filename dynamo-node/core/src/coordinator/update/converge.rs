@@ -10,14 +10,15 @@ use dynamo_types::wire::rpc::Answer;
 use dynamo_types::wire::update::{Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
-use super::{BATCH_MAX, is_queue_full, trace};
+use super::{BATCH_MAX, is_queue_full, trace, unavailable};
 use crate::context::Context;
 use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
 use crate::coordinator::resend::Acknowledgements;
 use crate::coordinator::settings::Settings;
-use crate::coordinator::{Event, Step};
+use crate::coordinator::{Event, RequestParams, Step};
 use crate::ids::OpId;
+use crate::interface::message::Epoch;
 use crate::record::row::Row;
 use crate::record::{Read, SiteContext, UpdateBatch};
 use crate::store::{Outcome, StoreFailure, WriteResult};
@@ -37,6 +38,7 @@ pub(in crate::coordinator) struct Converge {
     row: Row,
     /// Shared by every request in the batch.
     settings: Settings,
+    fence: Option<Epoch>,
     phase: Phase,
     batch: Vec<Waiter>,
     queue: VecDeque<Waiter>,
@@ -51,13 +53,16 @@ pub(in crate::coordinator) struct Converge {
 }
 
 impl Converge {
-    /// The batch is the convergent requests that have these settings.
-    pub(super) fn new(row: Row, settings: Settings, waiters: VecDeque<Waiter>) -> Self {
+    /// The batch is the convergent requests that have these settings and this epoch.
+    pub(super) fn new(row: Row, settings: Settings, fence: Option<Epoch>, waiters: VecDeque<Waiter>) -> Self {
         let deadline = waiters.iter().map(|waiter| waiter.deadline).min().unwrap_or(Instant(u64::MAX));
         let mut batch = Vec::new();
         let mut queue = VecDeque::new();
         for waiter in waiters {
-            if waiter.is_convergent && waiter.settings == settings && batch.len() < BATCH_MAX {
+            if waiter.is_convergent
+                && (waiter.settings, waiter.fence) == (settings, fence)
+                && batch.len() < BATCH_MAX
+            {
                 batch.push(waiter);
             } else {
                 queue.push_back(waiter);
@@ -66,6 +71,7 @@ impl Converge {
         Self {
             row,
             settings,
+            fence,
             phase: Phase::Idle,
             batch,
             queue,
@@ -78,6 +84,11 @@ impl Converge {
 
     pub(in crate::coordinator) fn row(&self) -> &Row {
         &self.row
+    }
+
+    /// The epoch of the round, until it has responded.
+    pub(in crate::coordinator) fn fence(&self) -> Option<Epoch> {
+        if self.batch.is_empty() { None } else { self.fence }
     }
 
     /// The number of batched and queued requests.
@@ -130,6 +141,10 @@ impl Converge {
                 (op, Step::Wait(self.wake))
             }
             _ if view.is_retired(&self.row) => (op, self.fail(cx, view, &Failure::UnknownBucket)),
+            // Nothing was written, so the requests can go to the next coordinator.
+            Event::Fenced { is_replaced: true, .. } if !self.is_writing() => {
+                (op, self.fail(cx, view, &unavailable(view)))
+            }
             // A tombstone collection came between the read and the write, so nothing was applied.
             Event::StoreFailed(StoreFailure::Outdated { .. }) if !self.is_applied => self.read(cx, view),
             _ if is_starting => self.read(cx, view),
@@ -190,8 +205,10 @@ impl Converge {
             if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms + cx.quorum_rtt_ms) };
         let op = cx.ids.operation();
         let deadline = cx.now.monotonic.plus_ms(wait_ms.max(1));
-        let (get, step) =
-            Get::for_update(cx, view, op, (&self.row, self.settings), deadline, self.is_traced());
+        let params = RequestParams::for_update(cx, deadline, self.fence, self.is_traced());
+        let settings =
+            Settings { strict: self.settings.strict || self.settings.needs_majority, ..self.settings };
+        let (get, step) = Get::for_update(cx, view, op, params, &self.row, settings);
         self.after_read(cx, view, get, (op, step))
     }
 
@@ -222,6 +239,10 @@ impl Converge {
         self.entries = read.as_ref().map_or(0, |(record, _)| record.entries().len());
         match &failure {
             None => trace::note(cx, &mut self.batch, cx.me.node, RoundPhase::Read, || RoundStep::Majority),
+            // What this node stored alone would merge with later writes.
+            Some(failure) if !self.settings.has_responsive_quorum(view, &self.row) => {
+                return (next.0, self.fail(cx, view, failure));
+            }
             Some(failure) => self
                 .batch
                 .extract_if(.., |waiter| waiter.needs_read())
@@ -255,13 +276,23 @@ impl Converge {
         read_failure: Option<Failure>,
     ) -> (OpId, Step) {
         let op = cx.ids.operation();
+        Waiter::sort_late_first(cx, &mut self.batch);
         let Some(first) = self.batch.first() else { return (op, Step::Done) };
         let has_sites =
             view.state().merges_across_sites(self.row.bucket()) && !flaw!(cx.config, updates_as_one_site);
         let mut updates = Vec::with_capacity(self.batch.len());
         updates.extend(self.batch.iter().filter_map(Waiter::update).cloned());
+        let arrivals = self.batch.iter().map(|waiter| waiter.arrival().wall(cx, cx.cluster_time));
+        let late = self
+            .batch
+            .iter()
+            .enumerate()
+            .filter_map(|(at, waiter)| Some((at, waiter.late(cx, cx.cluster_time)?)));
         let batch = UpdateBatch {
             updates,
+            arrived: arrivals.max().unwrap_or(cx.cluster_time),
+            late: late.collect(),
+            is_fenced: self.fence.is_some(),
             read,
             read_failure,
             request: first.identity.id,
@@ -274,9 +305,8 @@ impl Converge {
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         };
-        let target = (&self.row, self.settings);
-        let deadline = self.latest_deadline();
-        let step = match Put::for_update(cx, view, op, target, batch, deadline, self.is_traced()) {
+        let params = RequestParams::for_update(cx, self.latest_deadline(), self.fence, self.is_traced());
+        let step = match Put::for_update(cx, view, op, params, (&self.row, self.settings), batch) {
             Ok((put, step)) => {
                 self.batch.iter_mut().enumerate().for_each(|(slot, waiter)| waiter.slot = Some(slot));
                 self.after_write(cx, view, put, step)

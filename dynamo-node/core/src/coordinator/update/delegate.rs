@@ -8,12 +8,12 @@ use dynamo_types::error::{BusyCause, Failure, Outcome};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Answer, Request, Response};
 
-use super::{convergent, unavailable, unknown, value_bytes};
+use super::{UNKNOWN_AFTER_MS, convergent, unavailable, unknown, value_bytes};
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
-use crate::interface::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
+use crate::interface::message::{Body, KeyVote, VoteRequest, traffic_by_size};
 use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -33,6 +33,8 @@ pub(in crate::coordinator) struct Delegate {
     proposer: Option<NodeId>,
     last_failure: Option<Failure>,
     began: Instant,
+    /// From then on, an unresponsive proposer makes the outcome unknown.
+    doubts_at: Instant,
     wake: Instant,
     deadline: Instant,
 }
@@ -59,6 +61,7 @@ impl Delegate {
             proposer: None,
             last_failure: None,
             began: cx.now.monotonic,
+            doubts_at: deadline,
             wake: deadline,
             deadline,
         }
@@ -101,7 +104,10 @@ impl Delegate {
                 self.try_next(cx, view, op, false)
             }
             (Event::Timer, None) if !self.untried.is_empty() => self.try_next(cx, view, op, false),
-            (Event::Timer, _) => self.give_up(cx, view),
+            (Event::Timer, None) => self.give_up(cx, view),
+            (Event::Timer | Event::Unresponsive { .. }, Some(proposer)) => {
+                self.await_response(cx, view, proposer)
+            }
             _ => Step::Wait(self.wake),
         }
     }
@@ -117,11 +123,7 @@ impl Delegate {
         match self.untried.pop_front() {
             Some(owner) if is_alive => return self.send(cx, view, op, owner),
             Some(owner) => {
-                let row = self.row.clone();
-                let question = Question::Probe;
-                let probe =
-                    VoteRequest { op, serial: 0, row, epoch: 0, purge_epoch: 0, known: None, question };
-                cx.send(owner, Body::AskVote(Box::new(probe)));
+                cx.send(owner, Body::AskVote(Box::new(VoteRequest::probe(op, self.row.clone()))));
                 self.probed.push(owner);
             }
             None if self.probed.is_empty() => return self.give_up(cx, view),
@@ -147,11 +149,24 @@ impl Delegate {
         let mut request = Box::new(self.request.clone());
         // A failure that wrote nothing has to be back in time, or the outcome would be unknown.
         let travel_ms = view.members.round_trip_ms(owner).min(left_ms / 2);
+        request.shorten_to(u32::try_from(left_ms).unwrap_or(u32::MAX));
         request.timeout_ms = u32::try_from(left_ms - travel_ms).unwrap_or(u32::MAX);
         cx.send(owner, Body::Forward { op, request, sent_us: Some(cx.now.monotonic.0) });
         self.untried.extend(self.probed.drain(..));
         self.proposer = Some(owner);
-        self.wake = self.deadline;
+        self.doubts_at = cx.now.monotonic.plus_ms(UNKNOWN_AFTER_MS + view.members.allowance_ms([owner]));
+        self.wake = self.doubts_at.min(self.deadline);
+        Step::Wait(self.wake)
+    }
+
+    /// Waits for as long as the owner that has the update responds to probes.
+    fn await_response(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) -> Step {
+        if cx.now.monotonic >= self.doubts_at {
+            if !view.members.is_responsive(owner) {
+                return self.give_up(cx, view);
+            }
+            self.wake = self.deadline;
+        }
         Step::Wait(self.wake)
     }
 

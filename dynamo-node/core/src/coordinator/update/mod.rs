@@ -52,6 +52,9 @@ const BATCH_MAX: usize = 128;
 
 const QUEUE_DELAY_MAX_MS: u64 = 1_000;
 
+/// An update that depends on unresponsive nodes reports its unknown outcome after this long.
+pub(super) const UNKNOWN_AFTER_MS: u64 = 800;
+
 /// An owner that responded this recently gets updates without a probe.
 const ALIVE_FOR_MS: u64 = 20;
 
@@ -127,6 +130,7 @@ pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
         quorums.r = Some(needed(view));
         quorums.w = Some(needed(view));
         quorums.strict = Some(true);
+        quorums.needs_majority = true;
         quorums.durability = Some(Durability::Synced);
         quorums
     })
@@ -166,7 +170,7 @@ fn needed(view: View<'_>) -> u8 {
     view.state().key_majority()
 }
 
-fn unavailable(view: View<'_>) -> Failure {
+pub(super) fn unavailable(view: View<'_>) -> Failure {
     Failure::QuorumNotMet { needed: needed(view), reached: 0, uncompared: 0 }
 }
 
@@ -215,12 +219,12 @@ impl Coordinator {
 
     /// The oldest request decides which kind has the turn.
     fn begin_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiters: VecDeque<Waiter>) {
-        let Some(&Waiter { is_convergent, settings, .. }) = waiters.front() else { return };
+        let Some(&Waiter { is_convergent, settings, fence, .. }) = waiters.front() else { return };
         let op = cx.ids.operation();
         self.updates.turns.insert(row.clone(), op);
         self.updates.waiting += waiters.len();
         let operation = if is_convergent {
-            Operation::Converge(Box::new(Converge::new(row, settings, waiters)))
+            Operation::Converge(Box::new(Converge::new(row, settings, fence, waiters)))
         } else {
             Operation::Propose(Box::new(Proposer::new(op, row, waiters)))
         };

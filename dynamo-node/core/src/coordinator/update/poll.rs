@@ -11,8 +11,8 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use smallvec::SmallVec;
 
-use super::trace;
 use super::waiter::Waiter;
+use super::{UNKNOWN_AFTER_MS, trace};
 use crate::context::Context;
 use crate::interface::message::{Body, Question, VoteRequest, transfer_ms};
 use crate::record::{Motion, Record};
@@ -165,6 +165,10 @@ impl Poll {
                 // The local store always responds.
                 *status = Status::Asked(if *node == me { Instant(u64::MAX) } else { now.plus_ms(wait_ms) });
                 let mut request = Box::new(self.request.clone());
+                if view.members.is_remote(*node) {
+                    // Each site has its own coordinator.
+                    request.fence = None;
+                }
                 if let Question::Vote(Motion::Commit(_, proposal)) = &mut request.question
                     && self.have_proposal.contains(node)
                 {
@@ -210,6 +214,24 @@ impl Poll {
 
     pub(super) fn is_lost(&self) -> bool {
         !self.is_quorum(|status| !matches!(status, Status::Abstains | Status::Failed))
+    }
+
+    /// When a phase that has stored a proposal stops waiting for unresponsive owners, if that is still to come.
+    pub(super) fn doubts_at(&self, cx: &Context<'_>) -> Option<Instant> {
+        let at = self.began.plus_ms(UNKNOWN_AFTER_MS + 2 * cx.farthest_ms);
+        (self.has_proposal() && cx.now.monotonic < at).then_some(at)
+    }
+
+    pub(super) fn is_stalled(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        let may_vote =
+            |&node: &NodeId| view.members.is_responsive(node) || self.granted().any(|voter| voter == node);
+        let lacks_majority =
+            |list: &Nodes| list.iter().filter(|node| may_vote(node)).count() < majority_of(list.len());
+        self.has_proposal() && self.doubts_at(cx).is_none() && self.lists.iter().any(lacks_majority)
+    }
+
+    fn has_proposal(&self) -> bool {
+        matches!(self.phase(), RoundPhase::Accept | RoundPhase::Commit)
     }
 
     /// The failure to report without a majority.

@@ -14,6 +14,7 @@ use super::poll::{Poll, Status};
 use super::waiter::{Evaluated, Waiter};
 use super::{BATCH_MAX, is_queue_full, needed, trace, unavailable};
 use crate::context::Context;
+use crate::coordinator::overtaking::Arrival;
 use crate::coordinator::{Event, Step, sites};
 use crate::ids::OpId;
 use crate::interface::message::{KeyVote, Question, VoteReply, VoteRequest};
@@ -67,6 +68,8 @@ pub(in crate::coordinator) struct Proposer {
     preemptions: u32,
     stalls: u32,
     phase_us: u64,
+    /// The latest arrival among the blind puts that have just succeeded (rule P22).
+    succeeded: Option<Arrival>,
 }
 
 impl Proposer {
@@ -88,11 +91,16 @@ impl Proposer {
             preemptions: 0,
             stalls: 0,
             phase_us: PHASE_US_MIN,
+            succeeded: None,
         }
     }
 
-    pub(super) fn row(&self) -> &Row {
+    pub(in crate::coordinator) fn row(&self) -> &Row {
         &self.row
+    }
+
+    pub(in crate::coordinator) fn take_success(&mut self) -> Option<Arrival> {
+        self.succeeded.take()
     }
 
     /// The requests that still wait after its turn.
@@ -144,6 +152,18 @@ impl Proposer {
                 poll.set(node, Status::Failed);
                 self.state = State::Polling(poll);
             }
+            // The next coordinator's plain writes may have missed a proposal, so its result no longer holds (rule P19).
+            (Event::Fenced { is_replaced: true, .. }, _) => self.fail(cx, view, &unavailable(view), |_| true),
+            (Event::Fenced { from, .. }, State::Polling(mut poll)) if poll.awaits(from) => {
+                poll.set(from, Status::Failed);
+                self.state = State::Polling(poll);
+            }
+            (Event::WrongPlacement { from }, State::Polling(mut poll))
+                if poll.awaits(from) && from != cx.me.node =>
+            {
+                poll.retry_soon(cx, from);
+                self.state = State::Polling(poll);
+            }
             (Event::Connected { node }, State::Polling(mut poll)) if poll.awaits(node) => {
                 poll.set(node, Status::Asked(cx.now.monotonic));
                 self.state = State::Polling(poll);
@@ -173,9 +193,14 @@ impl Proposer {
                 State::Polling(poll) if poll.is_won() => self.won(cx, view, *poll),
                 State::Polling(_) if sites::unreachable_site(cx, view, &self.row).is_some() => State::Idle,
                 State::Polling(poll) if poll.is_lost() => self.stall(cx, view, &poll, &poll.failure(view)),
+                State::Polling(poll) if poll.is_stalled(cx, view) => {
+                    self.fail(cx, view, &poll.failure(view), |_| true);
+                    State::Idle
+                }
                 State::Polling(mut poll) => {
                     poll.ask(cx, view, &mut self.batch);
-                    let wake = poll.wake().map_or(self.deadline, |wake| wake.min(self.deadline));
+                    let wakes = [poll.wake(), poll.doubts_at(cx), Some(self.deadline)];
+                    let wake = wakes.into_iter().flatten().min().unwrap_or(self.deadline);
                     self.state = State::Polling(poll);
                     return Step::Wait(wake);
                 }
@@ -195,6 +220,7 @@ impl Proposer {
             if waiter.is_convergent { skipped.push(waiter) } else { self.batch.push(waiter) }
         }
         skipped.into_iter().rev().for_each(|waiter| self.queue.push_front(waiter));
+        Waiter::sort_late_first(cx, &mut self.batch);
         self.basis = self.basis_in(view);
         let failure = if view.is_retired(&self.row) {
             Failure::UnknownBucket
@@ -223,8 +249,18 @@ impl Proposer {
     fn poll(&mut self, cx: &Context<'_>, view: View<'_>, question: Question) -> Box<Poll> {
         self.serial += 1;
         let Self { op, serial, purge_epoch, basis: (epoch, _), .. } = *self;
-        let request =
-            VoteRequest { op, serial, row: self.row.clone(), epoch, purge_epoch, known: None, question };
+        // A request that has written under an earlier epoch may have been missed, however high the others' are.
+        let fence = self.batch.iter().filter_map(|waiter| waiter.fence).min();
+        let request = VoteRequest {
+            op,
+            serial,
+            row: self.row.clone(),
+            epoch,
+            purge_epoch,
+            known: None,
+            question,
+            fence,
+        };
         let poll = Box::new(Poll::new(cx, view, request));
         for node in poll.with(|status| status == Status::Failed) {
             trace::note(cx, &mut self.batch, node, poll.phase(), || {
@@ -405,6 +441,13 @@ impl Proposer {
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>, results: Vec<Evaluated>) -> State {
         let mut winners = Vec::new();
         for (waiter, evaluated) in self.batch.drain(..).zip(results) {
+            if evaluated.result.is_ok() && waiter.is_blind_put() {
+                self.succeeded = self
+                    .succeeded
+                    .into_iter()
+                    .chain([waiter.arrival()])
+                    .max_by_key(|arrival| arrival.instant());
+            }
             if evaluated.writes && waiter.is_swap() {
                 winners.push((waiter, evaluated));
             } else {

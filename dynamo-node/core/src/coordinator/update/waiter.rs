@@ -11,13 +11,15 @@ use dynamo_types::wire::update::{Operation, Update};
 use super::{convergent, trace};
 use crate::context::{Caller, Context};
 use crate::coordinator::intake::{RequestIdentity, check_length, write_of};
+use crate::coordinator::overtaking::Arrival;
 use crate::coordinator::settings::{Overrides, Settings};
 use crate::coordinator::stopwatch::Stopwatch;
 use crate::coordinator::timing::with_merged_items;
 use crate::interface::measure::{Decision, Kind, Measure};
+use crate::interface::message::Epoch;
 use crate::record::row::Row;
 use crate::record::update::{self, Environment};
-use crate::record::{Ballot, Write};
+use crate::record::{Ballot, Late, Write};
 use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
@@ -44,7 +46,11 @@ pub(in crate::coordinator) struct Waiter {
     pub(in crate::coordinator) caller: Caller,
     pub(super) identity: RequestIdentity,
     pub(super) task: Task,
-    pub(super) settings: Settings,
+    pub(in crate::coordinator) settings: Settings,
+    /// The epoch under which it got its turn.
+    pub(in crate::coordinator) fence: Option<Epoch>,
+    /// Whether this node has coordinated all writes that could have overtaken it.
+    pub(in crate::coordinator) has_one_coordinator: bool,
     pub(in crate::coordinator) deadline: Instant,
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
@@ -88,13 +94,11 @@ impl Waiter {
     ) -> Result<Self, Failure> {
         let state = view.state();
         let quorums = convergent(view, &request.verb);
-        let mut settings = Settings::of(state, row.bucket(), quorums.map_or_default(Overrides::from))?;
-        let identity = RequestIdentity {
-            id: request.id,
-            sent_ms: request.sent_ms,
-            stamping: request.options.stamping,
-            is_resent: false,
+        let mut settings = match quorums {
+            Some(quorums) => Settings::of_convergent(state, row.bucket(), quorums)?,
+            None => Settings::of(state, row.bucket(), Overrides::default())?,
         };
+        let identity = RequestIdentity { is_resent: false, ..RequestIdentity::of(cx, &request) };
         let events = matches!(request.verb, Verb::Trace(_) | Verb::TraceUpdate(_)).then(Vec::new);
         let (task, kind) = match request.verb {
             Verb::Update(update) | Verb::TraceUpdate(update) => {
@@ -126,6 +130,8 @@ impl Waiter {
             identity,
             task,
             settings,
+            fence: None,
+            has_one_coordinator: false,
             deadline,
             attempts,
             is_convergent: quorums.is_some(),
@@ -151,6 +157,10 @@ impl Waiter {
         if let Stamping::Backdated(origin) = self.identity.stamping { Some(origin.wall_ms) } else { None }
     }
 
+    pub(super) fn is_blind_put(&self) -> bool {
+        matches!(&self.task, Task::Put(write) if write.circumstances.blind) && self.backdated_ms().is_none()
+    }
+
     /// Whether it is an untraced update with a precondition.
     pub(super) fn is_swap(&self) -> bool {
         self.events.is_none()
@@ -161,14 +171,43 @@ impl Waiter {
         if let Task::Update(update) = &self.task { Some(update) } else { None }
     }
 
+    pub(in crate::coordinator) fn arrival(&self) -> Arrival {
+        self.identity.arrival
+    }
+
+    /// Whether its response is worthless outside the key's order.
+    pub(in crate::coordinator) fn is_exact(&self) -> bool {
+        !self.is_convergent || self.settings.needs_majority
+    }
+
+    /// `None` unless it is late (rule P22). `now` is the clock that stamps the key's writes.
+    pub(super) fn late(&self, cx: &Context<'_>, now: Timestamp) -> Option<Late> {
+        let mut late = self.arrival().late(cx, now)?;
+        // A later removal by this node would have kept the request from its turn.
+        late.has_no_removals = self.has_one_coordinator;
+        Some(late)
+    }
+
     /// Whether a convergent update fails if its read does. A removal would miss earlier additions, which then return.
     pub(super) fn needs_read(&self) -> bool {
         let has = |kind: fn(&Operation) -> bool| {
             self.update().is_some_and(|update| update.operations.iter().any(kind))
         };
         self.settings.strict
+            || self.settings.needs_majority
             || has(|operation| operation.is_removal() || (operation.is_plain_write() && !is_blind(operation)))
             || !has(is_blind)
+    }
+
+    /// Moves the late requests of a batch to its front, where they cannot undo the others.
+    pub(super) fn sort_late_first(cx: &Context<'_>, batch: &mut [Self]) {
+        if batch.iter().any(|waiter| waiter.arrival().is_late(cx)) {
+            let is_overtaken = |waiter: &Self, newest: Instant| waiter.arrival().cutoff() < newest;
+            let newest = batch.iter().map(|waiter| waiter.arrival().instant()).max().unwrap_or_default();
+            batch.sort_by_key(
+                |waiter| if is_overtaken(waiter, newest) { waiter.arrival().instant() } else { newest },
+            );
+        }
     }
 
     /// The default TTL for the written value.
@@ -201,7 +240,13 @@ impl Waiter {
         (self.caller, failure)
     }
 
-    pub(super) fn fail(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, failure: &Failure) {
+    pub(in crate::coordinator) fn fail(
+        self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: &Row,
+        failure: &Failure,
+    ) {
         let result = Err(self.ending(failure).1);
         self.answer(cx, view, row, Evaluated { result, writes: false }, 0);
     }

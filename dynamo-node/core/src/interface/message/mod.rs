@@ -17,7 +17,7 @@ use dynamo_types::id::{Boot, Name, NodeId};
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
-use dynamo_types::wire::protocol::{InfoSince, Protocol};
+use dynamo_types::wire::protocol::{DemandSince, InfoSince, MessageSince, Protocol};
 use dynamo_types::wire::rpc::{Request, Response};
 use dynamo_types::wire::vitals::Machine;
 use serde::{Deserialize, Serialize};
@@ -36,7 +36,7 @@ pub use scan::*;
 pub use stream::{StreamReply, StreamRequest};
 pub use traffic::{Backlog, expiry_ms};
 pub(crate) use traffic::{traffic_by_size, transfer_ms};
-pub use turn::Turn;
+pub use turn::{Epoch, Fenced, Turn};
 pub use vote::{KeyVote, Question, VoteReply, VoteRequest};
 
 /// A message with its header. `from` must match the connection's certificate.
@@ -101,6 +101,9 @@ pub enum Body {
         wants_digest: bool,
         /// The sender's shortened Merkle leaf at the time of `known`. A replica with the same leaf need not read its record.
         known_leaf: Option<u64>,
+        /// The epoch of a coordinator that keeps the key's order (rule P19).
+        #[serde(with = "DemandSince::<8>")]
+        fence: Option<Epoch>,
     },
     /// The response to [`Body::Read`].
     ReadReply {
@@ -192,6 +195,8 @@ pub enum Body {
     /// A probe, with the sender's monotonic time in microseconds. Answered by [`Body::ProbeReply`].
     Probe(u64),
     ProbeReply(ProbeReply),
+    /// Rejects a read, write or vote for its epoch (rule P19).
+    Fenced(#[serde(with = "MessageSince::<8>")] Fenced),
 }
 
 /// Reports the delays that a probe does not meet itself.
@@ -212,6 +217,9 @@ pub struct ProbeReply {
     /// Whether the sender has yet to confirm that it is still a member (rule P12).
     pub is_checking: bool,
     pub integrity: Integrity,
+    /// The highest era that the sender knows (rule P19).
+    #[serde(with = "InfoSince::<8>")]
+    pub era: u32,
 }
 
 /// How far a node has recovered from losing data (rule P7), in the partition that is furthest behind.
@@ -257,6 +265,9 @@ pub struct Replicate {
     pub refills: bool,
     /// The purge epoch of the record's source before it was read (rule P9).
     pub purge_epoch: u64,
+    /// The epoch of a coordinator that keeps the key's order (rule P19).
+    #[serde(with = "DemandSince::<8>")]
+    pub fence: Option<Epoch>,
 }
 
 /// A request to merge a record into an owner, in the encoding that the sender stored.
@@ -272,6 +283,9 @@ pub struct ReplicateEncoded {
     pub durability: Durability,
     /// The purge epoch before the record was read (rule P9).
     pub purge_epoch: u64,
+    /// The epoch of a coordinator that keeps the key's order (rule P19).
+    #[serde(with = "DemandSince::<8>")]
+    pub fence: Option<Epoch>,
 }
 
 /// The result of reading a row on a replica.

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use dynamo_types::error::Failure;
+use dynamo_types::wire::protocol::DemandSince;
 use serde::{Deserialize, Serialize};
 
+use super::Epoch;
 use crate::ids::OpId;
 use crate::record::row::Row;
 use crate::record::{Ballot, Motion, Record, RecordHash};
@@ -25,6 +27,25 @@ pub struct VoteRequest {
     /// The hash of the proposer's record. An equal one is not sent back.
     pub known: Option<RecordHash>,
     pub question: Question,
+    /// The epoch of a coordinator that keeps the key's order (rule P19).
+    #[serde(with = "DemandSince::<8>")]
+    pub fence: Option<Epoch>,
+}
+
+impl VoteRequest {
+    /// Asks whether a node is alive, and could propose for a row.
+    pub(crate) fn probe(op: OpId, row: Row) -> Self {
+        Self {
+            op,
+            serial: 0,
+            row,
+            epoch: 0,
+            purge_epoch: 0,
+            known: None,
+            question: Question::Probe,
+            fence: None,
+        }
+    }
 }
 
 /// What a [`VoteRequest`] asks.

@@ -7,7 +7,7 @@ use dynamo_types::token::PartitionId;
 
 use crate::ids::{CallId, OpId};
 use crate::interface::exchange::ExchangeResult;
-use crate::interface::message::{KeyVote, ReadValidity, ScanBatch, ScanRead};
+use crate::interface::message::{Epoch, KeyVote, ReadValidity, ScanBatch, ScanRead};
 use crate::metadata::ClusterMetadata;
 use crate::metadata::consensus::Answer;
 use crate::record::row::Row;
@@ -19,7 +19,14 @@ use crate::version::Stamp;
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ReplicaStep {
     /// The acknowledgement of a write.
-    Store { to: NodeId, op: OpId, row: Row, fallback_for: Option<NodeId>, outranked_by: Option<Stamp> },
+    Store {
+        to: NodeId,
+        op: OpId,
+        row: Row,
+        fallback_for: Option<NodeId>,
+        outranked_by: Option<Stamp>,
+        fence: Option<Epoch>,
+    },
     /// The result of a read.
     Read {
         to: NodeId,
@@ -42,6 +49,7 @@ pub(crate) struct VoteStep {
     pub(crate) epoch: u64,
     pub(crate) known: Option<RecordHash>,
     pub(crate) kind: VoteKind,
+    pub(crate) fence: Option<Epoch>,
     /// The vote, between the store's two completions.
     pub(crate) unsynced: Option<KeyVote>,
 }
@@ -181,6 +189,8 @@ pub(crate) enum AfterSync {
     },
     /// Quarantine the partitions whose purge epoch is too far behind.
     Quarantine,
+    /// Serve the epochs of this era.
+    Era(u32),
     Nothing,
 }
 

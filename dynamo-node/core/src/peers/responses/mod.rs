@@ -3,10 +3,10 @@
 //! | verdict | effect |
 //! |---|---|
 //! | outlier | Other owners coordinate. Partitions are handed over in order. |
-//! | lagging | Also, writes wait only briefly for it, even if that breaks their order. |
+//! | lagging | Also, puts wait only briefly for it. |
 //! | unresponsive | Nothing waits for it unless a quorum needs it. |
 //!
-//! Nodes may disagree, and quorums and consensus are safe whatever their verdicts.
+//! Nodes may disagree, and quorums, consensus and the order of writes are safe whatever their verdicts.
 
 mod judge;
 mod lateness;

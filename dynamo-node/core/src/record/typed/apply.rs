@@ -58,9 +58,9 @@ impl Record {
         }
         self.clock.insert(author.dot, author.wall);
         let seen = self.reset_stamp().max(self.lww_stamp()).unwrap_or_default();
-        // A conditional change ranks just above what it saw, so that it cannot undo a concurrent put or delete (rule P17).
+        // A conditional change is dated back, so that it cannot undo a concurrent put or delete (rule P17).
         let stamp = if author.dot.actor == Actor::CONSENSUS && change.before.is_some() {
-            seen.next_update()
+            seen.next_update_at(author.wall)
         } else {
             Stamp::at(author.wall).max(seen).next_write(author.request)
         };

@@ -10,7 +10,7 @@ use dynamo_types::wire::client::ClockEntry;
 use dynamo_types::wire::types::DataType;
 use dynamo_types::wire::update::{Contents, Operation, Update, Updated, Version};
 
-use super::super::{Content, Losses, Record};
+use super::super::{Content, Late, Losses, Record};
 use super::Author;
 use super::lifetime::Retention;
 use crate::record::update::{self, Change, Draft, Environment, Evaluation};
@@ -27,6 +27,12 @@ pub type Read = (Arc<Record>, u64);
 pub struct UpdateBatch {
     /// In the order in which they run.
     pub updates: Vec<Update>,
+    /// When a node received the latest of them. That time stamps the write.
+    pub arrived: Timestamp,
+    /// The positions of those that are late (rule P22).
+    pub late: Vec<(usize, Late)>,
+    /// Whether no other node of the site can have written the key since the read (rule P19).
+    pub is_fenced: bool,
     /// `None`: no replica that responded has the key.
     pub read: Option<Read>,
     /// Why the read may lack acknowledged writes, if it did not reach R owners.
@@ -79,6 +85,9 @@ impl UpdateBatch {
     pub fn new(request: RequestId, environment: Environment) -> Self {
         Self {
             updates: Vec::new(),
+            arrived: Timestamp(environment.now_ms),
+            late: Vec::new(),
+            is_fenced: false,
             read: None,
             read_failure: None,
             request,
@@ -91,6 +100,21 @@ impl UpdateBatch {
 
     /// Runs the updates on a record that already includes what was read.
     pub fn apply(&self, record: &mut Arc<Record>, minter: &mut Minter, fresh: Actor) -> Applied {
+        let is_overtaken = |&&(at, late): &&(usize, Late)| {
+            self.updates.get(at).is_some_and(|update| record.would_be_undone(update, late))
+        };
+        let overtaken: Vec<(usize, Late)> = self.late.iter().filter(is_overtaken).copied().collect();
+        if overtaken.is_empty() {
+            return self.apply_all(record, minter, fresh);
+        }
+        let mut rest = self.clone();
+        overtaken.iter().rev().for_each(|&(at, _)| drop(rest.updates.remove(at)));
+        let mut applied = rest.apply_all(record, minter, fresh);
+        overtaken.into_iter().for_each(|(at, late)| applied.results.insert(at, Err(late.failure())));
+        applied
+    }
+
+    fn apply_all(&self, record: &mut Arc<Record>, minter: &mut Minter, fresh: Actor) -> Applied {
         let mut applied = Applied::default();
         let sites_of = |update: &Update| match &self.sites {
             Some(sites) if !update.may_converge() => Some(sites),
@@ -200,7 +224,7 @@ impl UpdateBatch {
         let author = Author {
             dot,
             request: self.request,
-            wall: self.wall(),
+            wall: self.arrived,
             policy: ConflictPolicy::Lww,
             has_sites: self.sites.is_some(),
             #[cfg(feature = "flaws")]
@@ -208,6 +232,9 @@ impl UpdateBatch {
         };
         let superseded = self.has_unread_put(record).then(|| record.superseded.clone());
         let record = Arc::make_mut(record);
+        if self.is_fenced && self.read_failure.is_none() && !change.is_reset {
+            record.confirm_put(author);
+        }
         let losses = if is_take { record.take(change, author) } else { self.write(record, change, author) };
         if let Some(superseded) = superseded {
             record.superseded = superseded;

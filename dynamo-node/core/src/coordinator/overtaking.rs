@@ -1,0 +1,154 @@
+//! Keeps a delayed write from undoing a later one (rule P22).
+//!
+//! The record's timestamps show the later writes of all coordinators (`record::overtaking`). Those that this shard has
+//! coordinated itself are known better: by kind, and without clocks.
+
+use dynamo_types::error::Failure;
+use dynamo_types::wire::client::{Put, Written};
+use dynamo_types::wire::rpc::{LATE_MS, Request, Stamping, Verb};
+
+use super::settings::{Overrides, Settings};
+use crate::context::Context;
+use crate::record::row::Row;
+use crate::record::{Late, STAMP_AGE_MAX_MS};
+use crate::time::{Instant, Timestamp};
+use crate::view::View;
+
+/// The table size per shard. A collision forgets the other key, for which the timestamps remain.
+const SLOTS: usize = 1 << 14;
+
+/// When a node first received a write, by this node's clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Arrival {
+    age_ms: u32,
+    /// When it had that age.
+    seen: Instant,
+}
+
+impl Arrival {
+    pub(super) fn of(cx: &Context<'_>, request: &Request) -> Self {
+        Self { age_ms: request.options.age_ms, seen: cx.now.monotonic }
+    }
+
+    pub(super) fn instant(self) -> Instant {
+        Instant(self.seen.0.saturating_sub(u64::from(self.age_ms) * 1_000))
+    }
+
+    /// The write must not undo one that arrived after this.
+    pub(super) fn cutoff(self) -> Instant {
+        self.instant().plus_ms(LATE_MS)
+    }
+
+    pub(super) fn age_ms(self, cx: &Context<'_>) -> u64 {
+        u64::from(self.age_ms) + cx.now.monotonic.since_ms(self.seen)
+    }
+
+    pub(super) fn is_late(self, cx: &Context<'_>) -> bool {
+        self.age_ms(cx) >= LATE_MS && !flaw!(cx.config, ignores_age)
+    }
+
+    /// `None` unless the write is late. `now` is the clock that stamps the key's writes.
+    pub(super) fn late(self, cx: &Context<'_>, now: Timestamp) -> Option<Late> {
+        self.is_late(cx).then(|| Late::new(now, self.age_ms(cx)))
+    }
+
+    /// The time of an update's stamp. With that of its execution, an update that had queued would seem to have overtaken
+    /// those behind it. A much older one could lose to a tombstone that is being purged (rule P5).
+    pub(super) fn wall(self, cx: &Context<'_>, now: Timestamp) -> Timestamp {
+        Timestamp(now.0.saturating_sub(self.age_ms(cx).min(STAMP_AGE_MAX_MS)))
+    }
+}
+
+/// The latest arrivals among the writes of one key.
+#[derive(Debug, Clone, Copy, Default)]
+struct Slot {
+    key: u64,
+    /// Of the blind puts that have succeeded.
+    put: Instant,
+    /// Of the updates that have begun, unless they only add.
+    update: Instant,
+}
+
+/// The keys that one shard has written recently, in a direct-mapped table.
+#[derive(Default)]
+pub(super) struct RecentWrites(Vec<Slot>);
+
+impl RecentWrites {
+    pub(super) fn put_succeeded(&mut self, row: &Row, arrival: Arrival) {
+        if let Some(slot) = self.claim(row) {
+            slot.put = slot.put.max(arrival.instant());
+        }
+    }
+
+    pub(super) fn update_began(&mut self, row: &Row, arrival: Arrival) {
+        if let Some(slot) = self.claim(row) {
+            slot.update = slot.update.max(arrival.instant());
+        }
+    }
+
+    /// The result of a write that must not run, because a later one has. A put that a later put would have replaced
+    /// anyway succeeds.
+    pub(super) fn result_of(
+        &self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        row: &Row,
+        request: &Request,
+    ) -> Option<Result<Written, Failure>> {
+        let arrival = Arrival::of(cx, request);
+        if !arrival.is_late(cx) {
+            return None;
+        }
+        let (at, key) = position_of(row);
+        let slot = self.0.get(at).filter(|slot| slot.key == key)?;
+        match &request.verb {
+            Verb::Put(_) if matches!(request.options.stamping, Stamping::Backdated(_)) => None,
+            Verb::Put(put) if is_blind(put) && slot.put > arrival.cutoff() => Some(replaced(view, row)),
+            Verb::Update(update) if update.may_write() && slot.put.max(slot.update) > arrival.cutoff() => {
+                Some(Err(Failure::Overtaken { waited_ms: request.options.age_ms }))
+            }
+            _ => None,
+        }
+    }
+
+    fn claim(&mut self, row: &Row) -> Option<&mut Slot> {
+        if self.0.is_empty() {
+            self.0 = vec![Slot::default(); SLOTS];
+        }
+        let (at, key) = position_of(row);
+        let slot = self.0.get_mut(at)?;
+        if slot.key != key {
+            *slot = Slot { key, ..Slot::default() };
+        }
+        Some(slot)
+    }
+}
+
+impl std::fmt::Debug for RecentWrites {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("RecentWrites")
+    }
+}
+
+/// Whether a put replaces anything, with its bucket's own quorum.
+pub(super) fn is_blind(put: &Put) -> bool {
+    put.context.is_none() && put.w.is_none() && put.strict.is_none() && put.durability.is_none()
+}
+
+fn replaced(view: View<'_>, row: &Row) -> Result<Written, Failure> {
+    let settings = Settings::of(view.state(), row.bucket(), Overrides::default())?;
+    Ok(Written {
+        context: None,
+        siblings: 1,
+        siblings_max: settings.siblings_max,
+        replicas: settings.quorums.nominal().w(),
+        fallbacks: 0,
+        durability: settings.durability,
+    })
+}
+
+/// The high bits of a token choose its shard, so the low ones choose its slot.
+fn position_of(row: &Row) -> (usize, u64) {
+    let token = row.token().0;
+    (usize::try_from(token % SLOTS as u128).unwrap_or_default(), (token >> u64::BITS) as u64)
+}

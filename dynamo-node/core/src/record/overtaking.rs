@@ -1,0 +1,87 @@
+//! Tells from a record's timestamps whether a late write would undo a later one (rule P22).
+
+use dynamo_types::error::Failure;
+use dynamo_types::wire::rpc::LATE_MS;
+use dynamo_types::wire::update::{Operation, Update};
+use serde::{Deserialize, Serialize};
+
+use super::{Entry, Item, Record};
+use crate::time::Timestamp;
+use crate::version::Actor;
+
+/// A write that has waited for [`LATE_MS`] or more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Late {
+    arrived: Timestamp,
+    age_ms: u64,
+    /// Whether its coordinator knows that nothing was removed from the key meanwhile. A record does not show that.
+    pub(crate) has_no_removals: bool,
+}
+
+impl Late {
+    pub(crate) fn new(now: Timestamp, age_ms: u64) -> Self {
+        Self { arrived: Timestamp(now.0.saturating_sub(age_ms)), age_ms, has_no_removals: false }
+    }
+
+    /// Whether a write of this time began so much later that it must stand.
+    pub(crate) fn precedes(self, written: Timestamp) -> bool {
+        written.0 > self.arrived.0.saturating_add(LATE_MS)
+    }
+
+    pub(crate) fn failure(self) -> Failure {
+        Failure::Overtaken { waited_ms: u32::try_from(self.age_ms).unwrap_or(u32::MAX) }
+    }
+
+    /// Whether a later write has set one of the fields that an operation sets.
+    fn would_replace(self, operation: &Operation, entry: &Entry) -> bool {
+        let (Operation::SetFields(fields), Item::Field(name, _)) = (operation, &entry.item) else {
+            return false;
+        };
+        // Consensus dates its entries back (rule P17).
+        let lag_ms = if entry.dot.actor == Actor::CONSENSUS { LATE_MS } else { 0 };
+        self.precedes(Timestamp(entry.stamp.wall.0.saturating_add(lag_ms)))
+            && fields.iter().any(|(field, _)| field == name)
+    }
+}
+
+/// Whether an update only adds to what the key holds. It may also set a TTL, as rate limiters do.
+pub(crate) fn is_additive(update: &Update) -> bool {
+    use Operation::{Append, Expire, IncrementField, IncrementFieldFloat, IncrementFloat};
+    let adds = |operation: &Operation| {
+        operation.is_addition()
+            || matches!(
+                operation,
+                Append(_) | IncrementFloat(_) | IncrementField(..) | IncrementFieldFloat(..)
+            )
+    };
+    let mut writes = update.operations.iter().filter(|operation| operation.may_write());
+    writes.clone().any(adds) && writes.all(|operation| adds(operation) || matches!(operation, Expire(..)))
+}
+
+impl Record {
+    /// Whether the key has a write that began well after the late one.
+    pub(crate) fn has_overtaken(&self, late: Late) -> bool {
+        let written = self.clock.entries().map(|(_, at)| at);
+        let stamps = self.lww_stamp().into_iter().chain(self.typed.as_ref().map(|typed| typed.changed));
+        written.chain(stamps.map(|stamp| stamp.wall)).any(|at| late.precedes(at))
+    }
+
+    /// Whether a late update could undo such a write.
+    pub(crate) fn would_be_undone(&self, update: &Update, late: Late) -> bool {
+        if !update.may_write() || !self.has_overtaken(late) {
+            return false;
+        }
+        if !is_additive(update) {
+            return true;
+        }
+        let replaces = |operation| self.entries().iter().any(|entry| late.would_replace(operation, entry));
+        if late.has_no_removals {
+            return update.operations.iter().any(replaces);
+        }
+        // Only a reset removes increments.
+        let is_increment =
+            |operation: &Operation| !operation.may_write() || matches!(operation, Operation::Increment(_));
+        !update.operations.iter().all(is_increment)
+            || self.reset_stamp().is_some_and(|stamp| late.precedes(stamp.wall))
+    }
+}

@@ -1,0 +1,187 @@
+//! Replicas fence a former coordinator, so that a failover is both quick and in order (rule P19).
+
+use dynamo_core::ids::CallId;
+use dynamo_core::interface::message::Body;
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::BucketExpects;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::update::{Operation, Output, Update};
+
+use crate::consensus::{updated, with_bucket};
+use crate::fixture::{Fixture, RequestOptions};
+use crate::types::{KEY, cluster, run, split};
+
+const INCR: Operation = Operation::Increment(1);
+
+/// Starts an update as the Redis gateway sends it.
+fn begin(fixture: &mut Fixture, node: u64, key: &str, operation: Operation) -> CallId {
+    let mut update =
+        Update::new(fixture.bucket(), fixture.row(key).key().clone(), vec![operation]).or_convergent();
+    update.allows_resets = true;
+    update.convergent.iter_mut().for_each(|quorums| quorums.needs_majority = true);
+    fixture.begin(4_000, node, None, Verb::Update(update))
+}
+
+fn finish(fixture: &mut Fixture, call: CallId) -> Result<Output, Failure> {
+    Ok(updated(fixture.await_reply(call))?.results.remove(0).unwrap())
+}
+
+fn exact(fixture: &mut Fixture, node: u64, operation: Operation) -> Result<Output, Failure> {
+    let call = begin(fixture, node, KEY, operation);
+    finish(fixture, call)
+}
+
+/// Leaves the first owner with an update that it has applied, but not replicated, and cuts it off.
+fn interrupt(fixture: &mut Fixture, [a, b, c, d]: [u64; 4], key: &str, operation: Operation) -> CallId {
+    fixture.is_lost = |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_));
+    let call = begin(fixture, a, key, operation);
+    [b, c, d].into_iter().for_each(|other| fixture.split(a, other));
+    fixture.is_lost = |_| false;
+    call
+}
+
+/// Advances time by single milliseconds until a call completes.
+fn time(fixture: &mut Fixture, call: CallId) -> (u64, Result<Answer, Failure>) {
+    for waited_ms in 0..5_000 {
+        if let Some(result) = fixture.take_result(call) {
+            return (waited_ms, result);
+        }
+        fixture.advance(1);
+    }
+    panic!("no reply at all");
+}
+
+#[test]
+fn a_former_coordinator_cannot_finish_an_update_that_its_successor_has_missed() {
+    for (operation, reply) in [(INCR, Output::Integer(2)), (Operation::Delete, Output::Flag(true))] {
+        let (mut fixture, nodes @ [a, b, ..]) = cluster();
+        exact(&mut fixture, a, INCR).unwrap();
+        let interrupted = interrupt(&mut fixture, nodes, KEY, operation.clone());
+        assert_eq!(exact(&mut fixture, b, operation), Ok(reply));
+        fixture.heal();
+        assert!(matches!(finish(&mut fixture, interrupted), Err(Failure::OutcomeUnknown { .. })));
+    }
+}
+
+#[test]
+fn a_promise_outlasts_a_restart() {
+    let (mut fixture, nodes @ [a, b, c, _]) = cluster();
+    exact(&mut fixture, a, INCR).unwrap();
+    let interrupted = interrupt(&mut fixture, nodes, KEY, INCR);
+    assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(2)));
+    fixture.stop(c);
+    fixture.heal();
+    fixture.split(a, b);
+    fixture.start_serving(&[c]);
+    assert!(matches!(finish(&mut fixture, interrupted), Err(Failure::OutcomeUnknown { .. })));
+}
+
+#[test]
+fn a_former_coordinator_finishes_its_updates_of_other_keys() {
+    let (mut fixture, nodes @ [a, b, ..]) = cluster();
+    let partitions = fixture.metadata(a).unwrap().state.partitions;
+    let partition_of = |key: &str| partitions.of(fixture.row(key).token());
+    let mut keys = (0..1_000).map(|number| format!("key-{number}"));
+    let neighbour = keys.find(|key| partition_of(key) == partition_of(KEY)).unwrap();
+    exact(&mut fixture, a, INCR).unwrap();
+    let interrupted = interrupt(&mut fixture, nodes, &neighbour, INCR);
+    assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(2)));
+    fixture.heal();
+    assert_eq!(finish(&mut fixture, interrupted), Ok(Output::Integer(1)));
+}
+
+#[test]
+fn owners_that_cannot_reach_each_other_never_repeat_a_number() {
+    let (mut fixture, [a, b, ..]) = cluster();
+    split(&mut fixture, &[a], &[b]);
+    for count in (1..20).step_by(2) {
+        let calls = [a, b].map(|node| begin(&mut fixture, node, KEY, INCR));
+        assert_eq!(
+            calls.map(|call| finish(&mut fixture, call)),
+            [count, count + 1].map(|count| Ok(Output::Integer(count)))
+        );
+    }
+}
+
+#[test]
+fn only_an_exact_reply_needs_a_majority() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    exact(&mut fixture, a, INCR).unwrap();
+    split(&mut fixture, &[a, d], &[b, c]);
+    assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(2)));
+    for operation in [INCR, Operation::Delete] {
+        assert!(matches!(exact(&mut fixture, a, operation), Err(Failure::QuorumNotMet { .. })));
+    }
+    assert_eq!(run(&mut fixture, a, Operation::Increment(10)), Ok(Output::Integer(11)));
+    fixture.heal();
+    fixture.run_for(10_000);
+    assert_eq!(exact(&mut fixture, c, INCR), Ok(Output::Integer(13)));
+}
+
+#[test]
+fn a_bucket_with_a_lower_r_counts_without_a_majority() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    let patch = patch!(r: Some(Some(1))).into();
+    let lower =
+        Command::ConfigureBucket { name: "b".parse().unwrap(), expects: BucketExpects::Present, patch };
+    fixture.admin(a, lower).unwrap();
+    split(&mut fixture, &[a, d], &[b, c]);
+    assert_eq!(exact(&mut fixture, a, INCR), Ok(Output::Integer(1)));
+}
+
+#[test]
+fn a_node_that_reaches_nobody_stores_no_update() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    run(&mut fixture, a, INCR).unwrap();
+    [b, c, d].into_iter().for_each(|other| fixture.split(a, other));
+    assert!(matches!(run(&mut fixture, a, INCR), Err(Failure::QuorumNotMet { .. })));
+    fixture.heal();
+    fixture.run_for(10_000);
+    assert_eq!(fixture.get(b, KEY), ["1"]);
+}
+
+#[test]
+fn a_put_leaves_a_dead_coordinator_within_milliseconds() {
+    for position in 1..4 {
+        let (mut fixture, nodes @ [a, b, ..]) = cluster();
+        fixture.put(a, KEY, "old");
+        // The fixture's usual steps would count as delays of every node.
+        (0..18_000).for_each(|_| fixture.advance(1));
+        fixture.stop(a);
+        let put = Verb::Put(fixture.put_of(KEY, Some("new"), &RequestOptions::default()));
+        let call = fixture.begin(4_000, nodes[position], None, put);
+        let (waited_ms, result) = time(&mut fixture, call);
+        assert!(waited_ms <= 30 && result.is_ok(), "{result:?} after {waited_ms} simulated ms");
+        assert_eq!(fixture.get(b, KEY), ["new"]);
+    }
+}
+
+#[test]
+fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
+    for (policy, is_linearizable) in [(ConflictPolicy::Lww, false), (ConflictPolicy::Siblings, true)] {
+        let mut fixture = with_bucket(policy, is_linearizable);
+        let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+        exact(&mut fixture, b, INCR).unwrap();
+        fixture.stop(a);
+        let call = begin(&mut fixture, b, KEY, INCR);
+        let (waited_ms, result) = time(&mut fixture, call);
+        assert!(matches!(result, Err(Failure::OutcomeUnknown { .. })), "{result:?}");
+        assert!(waited_ms <= 1_000, "{waited_ms} simulated ms");
+    }
+}
+
+#[test]
+fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));
+    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    fixture.send(a, request.clone()).unwrap();
+    fixture.stop(a);
+    assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(101)));
+    assert!(matches!(fixture.send(c, request), Ok(Answer::Written(_))));
+    assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(102)));
+}

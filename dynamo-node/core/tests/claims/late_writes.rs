@@ -1,0 +1,175 @@
+//! A delayed write never undoes a later one (rule P22).
+
+use dynamo_core::gateway::{Next, Retries};
+use dynamo_types::error::Failure;
+use dynamo_types::id::RequestId;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition};
+
+use crate::consensus::with_bucket;
+use crate::fixture::{Fixture, RequestOptions};
+use crate::types::{KEY, cluster, contents, split, update};
+
+const TIMEOUT_MS: u32 = 5_000;
+
+#[derive(Debug, Clone)]
+enum Write {
+    Put(Option<&'static str>),
+    Update(Operation),
+}
+
+const DEL: Write = Write::Update(Operation::Delete);
+const INCR: Write = Write::Update(Operation::Increment(1));
+
+fn set(value: &'static str) -> Write {
+    Write::Put(Some(value))
+}
+
+fn hset(field: &'static str, value: &'static str) -> Write {
+    Write::Update(Operation::SetFields(vec![(field.into(), value.into())]))
+}
+
+fn sadd(member: &'static str) -> Write {
+    Write::Update(Operation::AddMembers(vec![member.into()]))
+}
+
+fn srem(member: &'static str) -> Write {
+    Write::Update(Operation::RemoveMembers(vec![member.into()]))
+}
+
+/// A command that a gateway has received, and the time of that.
+struct Received(Retries, u64);
+
+fn receive(fixture: &mut Fixture, write: &Write) -> Received {
+    fixture.run_for(50);
+    let verb = match write {
+        Write::Put(value) => Verb::Put(fixture.put_of(KEY, *value, &RequestOptions::default())),
+        Write::Update(operation) => {
+            let mut update = update(fixture, vec![operation.clone()]);
+            update.allows_resets = true;
+            Verb::Update(update)
+        }
+    };
+    let mut request = Request::new(RequestId(fixture.now_ms.into()), fixture.now_ms, TIMEOUT_MS, verb);
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    Received(Retries::new(request), fixture.now_ms)
+}
+
+fn complete(
+    fixture: &mut Fixture,
+    node: u64,
+    Received(mut retries, since_ms): Received,
+) -> Result<Answer, Failure> {
+    loop {
+        let left_ms = u64::from(TIMEOUT_MS).saturating_sub(fixture.now_ms - since_ms);
+        let result = fixture.send(node, retries.request(left_ms));
+        match retries.next(result, left_ms) {
+            Next::Done(result) => return result,
+            Next::Again(pause_ms) => fixture.run_for(pause_ms),
+        }
+    }
+}
+
+fn write(fixture: &mut Fixture, node: u64, write: &Write) {
+    let received = receive(fixture, write);
+    complete(fixture, node, received).unwrap();
+}
+
+/// Delays a command past later ones. Returns its result, and what the key held before and after it.
+fn overtake(
+    is_linearizable: bool,
+    changes_coordinator: bool,
+    delayed: &Write,
+    later: &[Write],
+) -> (Result<Answer, Failure>, Contents, Contents) {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
+    let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+    write(&mut fixture, a, &DEL);
+    let received = receive(&mut fixture, delayed);
+    fixture.admin(a, Command::Drain { drain: changes_coordinator }).unwrap();
+    fixture.run_for(500);
+    later.iter().for_each(|later| write(&mut fixture, b, later));
+    fixture.admin(a, Command::Drain { drain: false }).unwrap();
+    let before = contents(&mut fixture, b);
+    let result = complete(&mut fixture, a, received);
+    (result, before, contents(&mut fixture, b))
+}
+
+#[test]
+fn a_delayed_write_leaves_later_ones_alone() {
+    let expire = |expiry| Write::Update(Operation::Expire(expiry, TtlCondition::Always));
+    let cases = [
+        (set("old"), vec![set("new")]),
+        (set("old"), vec![set("old"), DEL]),
+        (set("7"), vec![INCR]),
+        (set("old"), vec![Write::Update(Operation::Append("new".into()))]),
+        (Write::Put(None), vec![set("new")]),
+        (DEL, vec![set("new")]),
+        (DEL, vec![INCR]),
+        (INCR, vec![INCR, DEL]),
+        (INCR, vec![set("0")]),
+        (hset("f", "old"), vec![hset("f", "new")]),
+        (sadd("x"), vec![sadd("x"), srem("x"), sadd("y")]),
+        (srem("x"), vec![sadd("x")]),
+        (expire(Expiry::After(60_000)), vec![set("new"), expire(Expiry::Never)]),
+    ];
+    for (delayed, later) in &cases {
+        for (is_linearizable, changes_coordinator) in
+            [(false, false), (false, true), (true, false), (true, true)]
+        {
+            let (result, before, after) = overtake(is_linearizable, changes_coordinator, delayed, later);
+            assert_eq!(
+                after, before,
+                "{delayed:?}, {later:?}, {is_linearizable}, {changes_coordinator}: {result:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_write_that_only_queued_succeeds() {
+    let cases = [
+        (DEL, vec![], false),
+        (set("old"), vec![], true),
+        (set("old"), vec![set("new")], false),
+        (INCR, vec![INCR], true),
+        (sadd("x"), vec![sadd("y")], true),
+        (hset("f", "old"), vec![hset("g", "new")], true),
+    ];
+    for (delayed, later, changes_key) in &cases {
+        for is_linearizable in [false, true] {
+            let (result, before, after) = overtake(is_linearizable, false, delayed, later);
+            assert!(result.is_ok(), "{delayed:?}, {later:?}, {is_linearizable}: {result:?}");
+            assert_eq!(after != before, *changes_key, "{delayed:?}, {later:?}, {is_linearizable}");
+        }
+    }
+}
+
+#[test]
+fn a_delayed_put_becomes_a_sibling_of_a_later_delete() {
+    let mut fixture = Fixture::of(3);
+    let received = receive(&mut fixture, &set("old"));
+    fixture.run_for(500);
+    fixture.put(1, KEY, "new");
+    fixture.delete(1, KEY);
+    complete(&mut fixture, 2, received).unwrap();
+    assert_eq!(fixture.get(3, KEY), ["-", "old"]);
+}
+
+#[test]
+fn a_conditional_write_outranks_an_earlier_put_that_it_has_missed() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    write(&mut fixture, a, &set("first"));
+    split(&mut fixture, &[a, d], &[b, c]);
+    write(&mut fixture, a, &set("old"));
+    fixture.run_for(500);
+    let expiry = Some(Expiry::Never);
+    let replace =
+        Operation::Set { value: "new".into(), expiry, condition: SetCondition::Present, returns_old: false };
+    write(&mut fixture, b, &Write::Update(replace));
+    fixture.heal();
+    fixture.run_for(10_000);
+    assert_eq!(fixture.get(a, KEY), ["new"]);
+}
