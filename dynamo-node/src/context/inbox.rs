@@ -99,7 +99,10 @@ impl ClientCall {
         let waited_ms = u32::try_from(waited.as_millis()).unwrap_or(u32::MAX);
         let is_abandoned =
             u64::from(waited_ms) >= LONG_PAUSE_MS && matches!(request.verb, Verb::Put(_) | Verb::Update(_));
-        request.timeout_ms = if is_abandoned { 0 } else { request.timeout_ms.saturating_sub(waited_ms) };
+        request.shorten_to(request.timeout_ms.saturating_sub(waited_ms));
+        if is_abandoned {
+            request.timeout_ms = 0;
+        }
     }
 }
 
