@@ -4,8 +4,11 @@
 //! A pause ends an [`Epoch`], and all client connections and their work belong to one. Idle connections end too,
 //! since their input may still be in the network. Any thread may run first after a pause, so every check reads the
 //! clocks itself.
+//!
+//! A shorter pause is a *stall*. It only makes the input that waited through it older.
 
 use std::future::{pending, poll_fn};
+use std::ops::Range;
 use std::pin::pin;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
@@ -15,7 +18,9 @@ use std::time::Duration;
 use std::{io, thread};
 
 use dynamo_core::time::LONG_PAUSE_MS;
+use dynamo_types::wire::rpc::LATE_MS;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use crate::clocks::Clocks;
 use crate::diagnostics::warnings::HAS_FINDING;
@@ -36,7 +41,10 @@ pub(crate) struct Pauses {
     /// When some thread was last seen running.
     heartbeat: [AtomicU64; 2],
     count: AtomicU64,
-    updating: Mutex<()>,
+    /// The monotonic time up to which new input may have waited through the last stall.
+    stall_matters_until_ms: AtomicU64,
+    /// The last stall. Its lock also covers updates of the heartbeat.
+    stall: Mutex<Option<Range<Instant>>>,
     resumed: Notify,
 }
 
@@ -47,7 +55,8 @@ impl Pauses {
             clocks,
             heartbeat: read(clocks).map(AtomicU64::new),
             count: AtomicU64::new(0),
-            updating: Mutex::default(),
+            stall_matters_until_ms: AtomicU64::new(0),
+            stall: Mutex::default(),
             resumed: Notify::new(),
         })
     }
@@ -68,15 +77,29 @@ impl Pauses {
         Epoch { pauses: Arc::clone(self), number: self.count() }
     }
 
+    /// A stall that ended so recently that the process may still be reading the input that waited through it.
+    pub(crate) fn recent_stall(&self) -> Option<Range<Instant>> {
+        self.count();
+        if self.heartbeat[0].load(SeqCst) >= self.stall_matters_until_ms.load(SeqCst) {
+            return None;
+        }
+        self.stall.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     fn count(&self) -> u64 {
         self.count_with(|| read(self.clocks))
     }
 
     fn count_with(&self, read: impl Fn() -> Reading) -> u64 {
         if self.silence_ms(read()) >= HEARTBEAT_MS {
-            let _guard = self.updating.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut stall = self.stall.lock().unwrap_or_else(PoisonError::into_inner);
             let now = read();
             let paused_ms = self.silence_ms(now);
+            if (LATE_MS..LONG_PAUSE_MS).contains(&paused_ms) {
+                let end = Instant::now();
+                *stall = end.checked_sub(Duration::from_millis(paused_ms)).map(|start| start..end);
+                self.stall_matters_until_ms.store(now[0] + LATE_MS, SeqCst);
+            }
             // The heartbeat changes last, so a thread that skips the lock sees the new count.
             if paused_ms >= LONG_PAUSE_MS {
                 self.count.fetch_add(1, SeqCst);

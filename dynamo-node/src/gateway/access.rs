@@ -15,6 +15,7 @@ use dynamo_types::wire::Plane;
 use dynamo_types::wire::access::{Grant, SecretHash};
 use dynamo_types::wire::clients::Credential;
 
+use super::arrival::Input;
 use super::backend::{Backend, now_ms};
 use crate::audit;
 use crate::context::pauses::Epoch;
@@ -28,6 +29,7 @@ pub(super) struct Caller {
     /// Set on authentication, which exempts the connection from the limits for unauthenticated ones.
     pub(super) is_authenticated: Arc<AtomicBool>,
     pub(super) meter: Arc<Meter>,
+    pub(super) input: Arc<Input>,
     /// Tasks that write for the connection must run in it.
     pub(super) epoch: Epoch,
 }

@@ -23,6 +23,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::access::{Auth, Caller};
+use super::arrival::DatedSocket;
 use super::backend::{Backend, METER};
 use super::{GatewayTls, backlog, http, linger, redis};
 use crate::context::pauses::Epoch;
@@ -257,7 +258,8 @@ impl Listener {
             Ok(is_tls) => is_tls?,
             Err(_) => !self.backend.config.plain_text,
         };
-        let stream = if is_tls { self.handshake(stream, from).await?.0 } else { Box::new(stream) };
+        let socket = self.dated(stream);
+        let stream = if is_tls { self.handshake(&socket, from).await?.0 } else { Box::new(&socket) };
         reply_and_close(stream, &self.protocol.too_many_connections()).await
     }
 
@@ -297,16 +299,7 @@ impl Listener {
             is_tls = timeout(Duration::from_millis(config.idle_ms), starts_with_tls(&stream)) => is_tls??,
             () = self.backend.lifecycle().closing().then(|()| sleep(GRACE)) => return Ok(()),
         };
-        let (mut stream, auth): (Box<dyn Stream>, _) = if is_tls {
-            self.handshake(stream, from).await.inspect_err(|error| {
-                // A TCP health check that just disconnects is not a failure.
-                if error.kind() == io::ErrorKind::InvalidData {
-                    meter.count(1, Some(ErrorKey::new(ErrorCode::TlsHandshake, None).with_message(error)));
-                }
-            })?
-        } else if config.plain_text {
-            (Box::new(stream), Auth::Anonymous)
-        } else {
+        if !is_tls && !config.plain_text {
             // A TCP health check closes without sending anything.
             if stream.peek(&mut [0]).await? > 0 {
                 meter.count(
@@ -318,33 +311,52 @@ impl Listener {
                 );
             }
             return reply_and_close(Box::new(stream), self.protocol.tls_required()).await;
+        }
+        let socket = self.dated(stream);
+        let (mut stream, auth): (Box<dyn Stream>, _) = if is_tls {
+            self.handshake(&socket, from).await.inspect_err(|error| {
+                // A TCP health check that just disconnects is not a failure.
+                if error.kind() == io::ErrorKind::InvalidData {
+                    meter.count(1, Some(ErrorKey::new(ErrorCode::TlsHandshake, None).with_message(error)));
+                }
+            })?
+        } else {
+            (Box::new(&socket), Auth::Anonymous)
         };
         if let Auth::Certificate { identity, .. } = &auth {
             meter.identify_certificate(&identity.name);
         }
         let backend = Arc::clone(&self.backend);
-        let caller =
-            Caller { from, auth, is_authenticated, meter: Arc::clone(&meter), epoch: self.epoch.clone() };
-        let served = match self.protocol {
-            Protocol::Http => {
-                METER.scope(Arc::clone(&meter), http::serve(&mut stream, backend, caller)).await
+        let input = Arc::clone(&socket.input);
+        let epoch = self.epoch.clone();
+        let caller = Caller { from, auth, is_authenticated, meter: Arc::clone(&meter), input, epoch };
+        let serving = Box::pin(async {
+            match self.protocol {
+                Protocol::Http => http::serve(&mut stream, backend, caller).await,
+                Protocol::Redis => redis::serve(&mut stream, backend, caller).await,
             }
-            Protocol::Redis => {
-                METER.scope(Arc::clone(&meter), redis::serve(&mut stream, backend, caller)).await
-            }
-        };
+        });
+        let served = METER.scope(Arc::clone(&meter), socket.watch_during(serving)).await;
         served.and(linger::close(&mut stream).await)
     }
 
-    async fn handshake(&self, stream: TcpStream, from: SocketAddr) -> io::Result<(Box<dyn Stream>, Auth)> {
+    fn dated(&self, stream: TcpStream) -> DatedSocket {
+        DatedSocket::new(stream, Arc::clone(&self.backend.server.pauses))
+    }
+
+    async fn handshake<'a>(
+        &self,
+        socket: &'a DatedSocket,
+        from: SocketAddr,
+    ) -> io::Result<(Box<dyn Stream + 'a>, Auth)> {
         let acceptor = self.tls.borrow().acceptor();
-        let stream = acceptor.accept(stream).await.inspect_err(|error| {
+        let stream = acceptor.accept(socket).await.inspect_err(|error| {
             self.backend.record_refusal(from, "not-admitted", &error.to_string());
         })?;
         // No session ticket follows the handshake. A client with Nagle's algorithm would hold its first request until the
         // delayed acknowledgement, 40 ms later.
         #[cfg(target_os = "linux")]
-        socket2::SockRef::from(stream.get_ref().0).set_tcp_quickack(true)?;
+        socket.acknowledge_now()?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let identity =
             certificate.map(|der| Identity::with_access(der)).transpose().map_err(io::Error::other)?;
@@ -364,7 +376,7 @@ async fn starts_with_tls(stream: &TcpStream) -> io::Result<bool> {
     Ok(first == [TLS_RECORD])
 }
 
-async fn reply_and_close(mut stream: Box<dyn Stream>, reply: &str) -> io::Result<()> {
+async fn reply_and_close(mut stream: Box<dyn Stream + '_>, reply: &str) -> io::Result<()> {
     stream.write_all(reply.as_bytes()).await?;
     linger::close(&mut stream).await
 }

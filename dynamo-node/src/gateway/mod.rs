@@ -5,6 +5,7 @@
 //! | `config` | the `[gateway]` table |
 //! | `listener`, `backlog`, `tls` | accept, limit and close connections |
 //! | `linger` | closes a connection without losing the last reply |
+//! | `arrival` | the time from which each command counts |
 //! | `memory`, `stats` | the budget that all connections share, and counters for INFO |
 //! | `access` | authentication and authorisation |
 //! | `backend`, `listing`, `queue` | submit gets, puts and scans to the local core |
@@ -12,6 +13,7 @@
 //! | `http`, `redis` | the two protocols |
 
 mod access;
+mod arrival;
 mod backend;
 mod backlog;
 mod config;

@@ -4,7 +4,7 @@
 //! Other limits, quorums and contexts are the core's.
 
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use dynamo_core::interface::input::Intake;
 use dynamo_transport::Connection;
@@ -15,6 +15,7 @@ use dynamo_types::wire::protocol::decode_from;
 use dynamo_types::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
 
 use super::batch;
+use crate::clocks;
 use crate::context::ServerContext;
 use crate::context::inbox::{ClientCall, ReplyTo, send_response};
 use crate::context::pauses;
@@ -33,6 +34,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
         let arrived = Instant::now();
         let mut bytes = 0;
         pauses::checkpoint().await;
+        let stall = server.pauses.recent_stall();
         for incoming in received.drain(..) {
             let Some((payload, responder)) = server.expect_request(connection, incoming) else {
                 is_open = false;
@@ -43,7 +45,10 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
                 Ok(request) if matches!(request.verb, Verb::Batch(_)) => {
                     batch::split(server, &meter, request, responder, &mut requests);
                 }
-                Ok(request) => {
+                Ok(mut request) => {
+                    if let Some(stall) = &stall {
+                        add_stall(server, &mut request, stall.start.elapsed());
+                    }
                     let to = match Operation::begin(&meter, &request.verb, arrived) {
                         Some(operation) => ReplyTo::Client(responder, operation),
                         None => ReplyTo::Link(responder),
@@ -64,6 +69,17 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
         meter.received(bytes);
         // A stopping node has no runtime, but still needs the connection to send refusals.
         is_open &= server.dispatcher.request(requests).await.is_ok();
+    }
+}
+
+/// An update may have waited in the socket since a stall began, but not for longer than since it was sent. A put needs no
+/// such guess: it has its client's stamp.
+fn add_stall(server: &ServerContext, request: &mut Request, since_stall: Duration) {
+    if matches!(request.verb, Verb::Update(_)) {
+        let now_ms = clocks::wall().0.saturating_add_signed(server.clock_correction_ms.load(Relaxed));
+        let waited = since_stall.min(Duration::from_millis(now_ms.saturating_sub(request.sent_ms)));
+        let waited_ms = u32::try_from(waited.as_millis()).unwrap_or(u32::MAX);
+        request.options.age_ms = request.options.age_ms.max(waited_ms);
     }
 }
 

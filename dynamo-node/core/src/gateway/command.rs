@@ -1,11 +1,12 @@
 //! Commands on one key, as an optional read followed by an optional write.
 
 use dynamo_types::context::Context;
+use dynamo_types::error::Failure;
 use dynamo_types::id::BucketId;
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ConflictPolicy;
-use dynamo_types::wire::client::{Got, Put};
-use dynamo_types::wire::rpc::{Origin, Stamping};
+use dynamo_types::wire::client::{Got, Put, Sibling};
+use dynamo_types::wire::rpc::{LATE_MS, Origin, Stamping};
 use dynamo_types::wire::update::Contents;
 pub use dynamo_types::wire::update::{Expiry, TtlCondition as Condition};
 
@@ -14,6 +15,21 @@ use crate::version::Actor;
 /// Whether a read found a value that an update wrote. Its TTL then has to be changed by an update too.
 pub fn is_conditionally_written(got: &Got) -> bool {
     got.siblings.iter().any(|sibling| sibling.value.is_some() && sibling.dot.actor == Actor::CONSENSUS.0)
+}
+
+/// Whether a version was written so long after a command arrived that the command must not replace it (rule P22).
+pub fn is_later(version: &Sibling, arrived_ms: u64) -> bool {
+    version.wall_ms > arrived_ms.saturating_add(LATE_MS)
+}
+
+/// Fails if a late command has read a later version. The core cannot tell, because the write's context covers that version.
+pub fn check_not_overtaken(got: &Got, arrived_ms: u64, age_ms: u32) -> Result<(), Failure> {
+    // For a prompt command, such a version comes from a fast clock.
+    let is_late = u64::from(age_ms) >= LATE_MS;
+    if is_late && got.siblings.iter().any(|version| is_later(version, arrived_ms)) {
+        return Err(Failure::Overtaken { waited_ms: age_ms });
+    }
+    Ok(())
 }
 
 /// A command needs a single value, but the key has this many conflicting siblings.

@@ -5,6 +5,9 @@
 mod command;
 mod retries;
 
-pub use command::{Command, Condition, Conflict, Entry, Expiry, Mutation, is_conditionally_written};
+pub use command::{
+    Command, Condition, Conflict, Entry, Expiry, Mutation, check_not_overtaken, is_conditionally_written,
+    is_later,
+};
 pub(crate) use retries::FINISH_MS;
 pub use retries::{Next, Retries};

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use dynamo_core::gateway::{Next, Retries};
+use dynamo_core::gateway::{Next, Retries, check_not_overtaken};
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Intake;
 use dynamo_types::error::{BusyCause, Failure};
@@ -26,6 +26,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use self::metadata::MetadataSync;
+use super::arrival::Arrival;
 use super::config::GatewayConfig;
 use super::http::Watches;
 use super::memory::Memory;
@@ -115,7 +116,7 @@ pub(super) fn now_ms() -> u64 {
     now_us() / 1_000
 }
 
-fn now_us() -> u64 {
+pub(super) fn now_us() -> u64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
@@ -185,7 +186,16 @@ impl Backend {
 
     /// The cluster time in microseconds.
     pub(super) fn now_us(&self) -> u64 {
-        now_us().saturating_add_signed(self.server.clock_correction_ms.load(Relaxed).saturating_mul(1_000))
+        self.cluster_us(now_us())
+    }
+
+    /// The cluster time at which the current command arrived, in microseconds.
+    pub(super) fn arrival_us(&self) -> u64 {
+        self.cluster_us(Arrival::current().wall_us)
+    }
+
+    fn cluster_us(&self, local_us: u64) -> u64 {
+        local_us.saturating_add_signed(self.server.clock_correction_ms.load(Relaxed).saturating_mul(1_000))
     }
 
     fn new_request(&self, verb: Verb) -> Request {
@@ -213,21 +223,29 @@ impl Backend {
         self.memory.read(attempt).await.ok_or_else(|| self.busy(BusyCause::GatewayMemory))?
     }
 
-    pub(super) async fn put(&self, put: Put) -> Result<Written, Failure> {
-        let now_us = self.now_us();
-        let (_, written) = self.put_at(put, now_us / 1_000, Stamping::At(now_us)).await?;
+    /// Call it before a write that replaces what the current command has read.
+    pub(super) fn check_not_overtaken(&self, got: &Got) -> Result<(), Failure> {
+        check_not_overtaken(got, self.arrival_us() / 1_000, Arrival::current().age_ms())
+    }
+
+    pub(super) async fn put(&self, bucket: Bucket, put: Put) -> Result<Written, Failure> {
+        let (_, written) = self.put_stamped(bucket, put, Stamping::At(self.arrival_us())).await?;
         Ok(written)
     }
 
-    /// Writes with a TTL that counts from `sent_ms`.
-    pub(super) async fn put_at(
+    /// The write's time and its TTL count from the arrival of the current command.
+    pub(super) async fn put_stamped(
         &self,
+        bucket: Bucket,
         put: Put,
-        sent_ms: u64,
         stamping: Stamping,
     ) -> Result<(RequestId, Written), Failure> {
+        // The core acknowledges a late put that a later one has replaced. This one may really be the later of the two.
+        if Arrival::current().is_uncertain && !self.keeps_siblings(bucket) {
+            self.check_not_overtaken(&Box::pin(self.get(bucket.get(put.key.clone()))).await?)?;
+        }
         let mut request = self.new_request(Verb::Put(put));
-        request.sent_ms = sent_ms;
+        request.sent_ms = self.arrival_us() / 1_000;
         request.options.stamping = stamping;
         let id = request.id;
         let Answer::Written(written) = self.run(request).await? else { return Err(unexpected_response()) };
@@ -262,6 +280,9 @@ impl Backend {
         let token =
             if let Verb::Put(put) = &request.verb { Some(Token::of(put.bucket, &put.key)) } else { None };
         request.timeout_ms = u32::try_from(left_ms()).unwrap_or(u32::MAX);
+        if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) {
+            request.options.age_ms = Arrival::current().age_ms();
+        }
         let id = request.id;
         let mut retries = Retries::new(request);
         let mut is_first = true;

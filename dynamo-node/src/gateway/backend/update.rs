@@ -3,6 +3,7 @@
 use dynamo_core::record::update::Environment;
 use dynamo_types::error::Failure;
 use dynamo_types::key::Key;
+use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::update::{Update, Updated};
 
@@ -28,6 +29,10 @@ impl Backend {
 
     pub(in crate::gateway) fn is_linearizable(&self, bucket: Bucket) -> bool {
         self.metadata().is_ok_and(|metadata| metadata.state.is_linearizable(bucket.id))
+    }
+
+    pub(in crate::gateway) fn keeps_siblings(&self, bucket: Bucket) -> bool {
+        bucket.policy == ConflictPolicy::Siblings && !self.is_linearizable(bucket)
     }
 
     /// Whether the bucket's puts and updates take turns on each key (rule P19).

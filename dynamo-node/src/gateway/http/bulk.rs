@@ -7,6 +7,7 @@ use dynamo_types::key::Key;
 use dynamo_types::wire::client::{KEYS_PAGE_MAX, Put};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use super::key::context;
 use super::lines::Lines;
@@ -14,6 +15,7 @@ use super::render::{self, HttpResponse, JsonBytes, Problem, merged};
 use super::upload::{Line, Upload};
 use super::{Call, query, types};
 use crate::gateway::access::Access;
+use crate::gateway::arrival::Receipt;
 use crate::gateway::backend::METER;
 use crate::gateway::listing::KeyScanner;
 use crate::gateway::memory::Claim;
@@ -85,7 +87,7 @@ async fn send_keys(call: &Arc<Call>, mut scanner: KeyScanner, output: &mut Lines
             let work = async move {
                 if returns_value { Box::pin(read(&call, &key)).await } else { line(&key, Ok(Value::Null)) }
             };
-            output.add(claim, pool.charge(), false, work).await?;
+            output.add(claim, pool.charge(), Receipt::at(Instant::now()), false, work).await?;
         }
     }
     Ok(json!({ "more": false }))
@@ -124,7 +126,7 @@ async fn process_body(
     mut body: Upload,
     output: &mut Lines,
 ) -> Result<Value, Problem> {
-    while let Some(Line { number, text, charge }) = next {
+    while let Some(Line { number, text, charge, receipt }) = next {
         let put = (!text.trim_ascii().is_empty()).then(|| parse(call, access, &text));
         drop(text);
         if let Some(put) = put {
@@ -134,7 +136,7 @@ async fn process_body(
             let call = Arc::clone(call);
             let claim = Claim { key, access, returns_value: access == Access::Read };
             let work = Box::pin(async move { process_line(&call, access, number, put).await });
-            output.add(claim, charge, body.is_unfinished(), work).await?;
+            output.add(claim, charge, receipt, body.is_unfinished(), work).await?;
         }
         next = output.drive_while(body.line(line_bytes_max(call))).await??;
     }

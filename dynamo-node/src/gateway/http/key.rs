@@ -24,6 +24,7 @@ use super::types::{self, Kind};
 use super::upload::Upload;
 use super::{Call, conditional, watch};
 use crate::gateway::access::Access;
+use crate::gateway::arrival::ARRIVAL;
 use crate::gateway::backend::Found;
 
 const EXPIRES: HeaderName = HeaderName::from_static("dynamo-expires-ms");
@@ -36,11 +37,13 @@ impl Call {
     /// A deletion without a context deletes what a read finds now. A linearizable bucket needs no read for that.
     pub(super) async fn write(&self, mut put: Put) -> Result<Written, Failure> {
         if put.value.is_none() && put.context.is_none() && !self.backend.is_linearizable(self.bucket) {
-            put.context = Some(self.read(put.key.clone()).await?.context);
+            let got = self.read(put.key.clone()).await?;
+            self.backend.check_not_overtaken(&got)?;
+            put.context = Some(got.context);
         }
         let time_to_live_ms =
             if put.value.is_some() { put.time_to_live_ms.or(self.query.ttl_ms) } else { None };
-        self.backend.put(Put { w: self.query.w, time_to_live_ms, ..put }).await
+        self.backend.put(self.bucket, Put { w: self.query.w, time_to_live_ms, ..put }).await
     }
 }
 
@@ -183,10 +186,11 @@ fn multipart(got: &Got) -> HttpResponse {
     response(&format!("multipart/mixed; boundary={boundary}"), body)
 }
 
-/// Writes the body, or deletes if there is none.
+/// Writes the body, or deletes if there is none. With a `kind`, it fails if a read finds another type.
 pub(super) async fn put(
     call: &Call,
     key: Key,
+    kind: Option<Kind>,
     headers: &HeaderMap,
     body: Option<Upload>,
 ) -> Result<HttpResponse, Problem> {
@@ -197,11 +201,15 @@ pub(super) async fn put(
         Some(body) => Some(body.value(call.bucket.value_bytes_max).await?).unzip(),
         None => (None, None),
     };
+    let arrival = call.caller.input.start_request();
+    if kind.is_some() {
+        types::document(call, kind, &Box::pin(call.read(key.clone())).await?)?;
+    }
     if !preconditions.is_empty() {
-        return Box::pin(conditional::write(call, key, value, preconditions)).await;
+        return ARRIVAL.scope(arrival, Box::pin(conditional::write(call, key, value, preconditions))).await;
     }
     let token = value.is_some().then(|| Token::of(call.bucket.id, &key));
-    let written = call.write(Put { value, context, ..call.bucket.put(key) }).await?;
+    let written = ARRIVAL.scope(arrival, call.write(Put { value, context, ..call.bucket.put(key) })).await?;
     let tag = token.and_then(|token| {
         etag::written_version(
             &open(&call.backend.metadata().ok()?.secret, token, written.context.as_ref()?).ok()?,

@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, interval};
 
 use super::render::{HttpResponse, Problem, charged, merged, with_header};
+use crate::gateway::arrival::Receipt;
 use crate::gateway::memory::{Buffer, CHECK_INTERVAL, Charge, Claim, Exhausted, Pipeline, Pool, Priority};
 
 /// A client that has more to send and reads nothing for this long is assumed to be blocked on sending.
@@ -69,6 +70,7 @@ impl Lines {
         &mut self,
         claim: Claim,
         charge: Charge,
+        receipt: Receipt,
         is_sending: bool,
         work: impl Future<Output = Value> + Send + 'static,
     ) -> Result<(), Problem> {
@@ -90,7 +92,7 @@ impl Lines {
         }
         let line =
             work.map(|value| Line { text: format!("{value}\n"), has_failed: value.get("error").is_some() });
-        self.running.start(claim, charge, line);
+        self.running.start(claim, charge, receipt, line);
         Ok(())
     }
 

@@ -263,7 +263,7 @@ async fn route(
     hung_up: impl Future<Output = ()>,
 ) -> Result<HttpResponse, Problem> {
     let (head, body) = request.into_parts();
-    let body = Upload::new(body, &backend.memory.buffers);
+    let body = Upload::new(body, &caller.input, &backend.memory.buffers);
     if matches!(head.method, Method::PUT | Method::POST) {
         headers::require_plain_body(&head.headers)?;
     }
@@ -288,7 +288,7 @@ async fn route(
             }
             "DELETE" => {
                 let call = call(bucket, Access::Write, &["r", "w"]).await?;
-                Box::pin(types::delete(&call, parse_key(key)?, kind, &head.headers)).await
+                key::put(&call, parse_key(key)?, Some(kind), &head.headers, None).await
             }
             _ => Ok(not_allowed("GET, HEAD, POST, DELETE")),
         };
@@ -315,11 +315,11 @@ async fn route(
         }
         ("PUT", ["v1", "buckets", bucket, "keys", key]) => {
             let call = call(bucket, Access::Write, &["w", "ttl"]).await?;
-            key::put(&call, parse_key(key)?, &head.headers, Some(body)).await
+            key::put(&call, parse_key(key)?, None, &head.headers, Some(body)).await
         }
         ("DELETE", ["v1", "buckets", bucket, "keys", key]) => {
             let call = call(bucket, Access::Write, &["w", "r"]).await?;
-            key::put(&call, parse_key(key)?, &head.headers, None).await
+            key::put(&call, parse_key(key)?, None, &head.headers, None).await
         }
         (_, ["v1", "buckets", _, "keys", _]) => Ok(not_allowed("GET, HEAD, PUT, DELETE")),
         (_, ["v1", "buckets", _, "read" | "write"]) => Ok(not_allowed("POST")),

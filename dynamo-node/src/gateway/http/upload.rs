@@ -12,6 +12,7 @@ use hyper::body::{Body, Incoming};
 use tokio::time::{Instant, timeout};
 
 use super::render::Problem;
+use crate::gateway::arrival::{Input, Receipt};
 use crate::gateway::memory::{CHECK_INTERVAL, Charge, Exhausted, Pool};
 
 /// How long a value, or one line of a stream, may take to arrive.
@@ -23,6 +24,9 @@ pub(super) struct Upload {
     body: Option<Incoming>,
     /// Received, and not consumed yet.
     rest: Bytes,
+    /// That of `rest`. The connection may have read further since.
+    receipt: Receipt,
+    input: Arc<Input>,
     lines: usize,
     pool: Arc<Pool>,
 }
@@ -31,11 +35,19 @@ pub(super) struct Line {
     pub(super) number: usize,
     pub(super) text: Vec<u8>,
     pub(super) charge: Charge,
+    pub(super) receipt: Receipt,
 }
 
 impl Upload {
-    pub(super) fn new(body: Incoming, pool: &Arc<Pool>) -> Self {
-        Self { body: Some(body), rest: Bytes::new(), lines: 0, pool: Arc::clone(pool) }
+    pub(super) fn new(body: Incoming, input: &Arc<Input>, pool: &Arc<Pool>) -> Self {
+        Self {
+            body: Some(body),
+            rest: Bytes::new(),
+            receipt: input.receipt(),
+            input: Arc::clone(input),
+            lines: 0,
+            pool: Arc::clone(pool),
+        }
     }
 
     /// Whether the client may have more to send.
@@ -82,7 +94,7 @@ impl Upload {
             }
             started += self.consume(bytes, &mut text, &charge).await?;
         }
-        Ok((!text.is_empty()).then_some(Line { number: self.lines, text, charge }))
+        Ok((!text.is_empty()).then_some(Line { number: self.lines, text, charge, receipt: self.receipt }))
     }
 
     /// Returns the time spent waiting for memory, which does not count against the client's timeout.
@@ -112,7 +124,10 @@ impl Upload {
                 return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, ErrorCode::Malformed, detail));
             }
             match timeout(CHECK_INTERVAL, body.frame()).await {
-                Ok(Some(Ok(frame))) => self.rest = frame.into_data().unwrap_or_default(),
+                Ok(Some(Ok(frame))) => {
+                    self.rest = frame.into_data().unwrap_or_default();
+                    self.receipt = self.input.receipt();
+                }
                 Ok(Some(Err(error))) => {
                     return Err(Problem::malformed(format!("cannot read the request body: {error}")));
                 }

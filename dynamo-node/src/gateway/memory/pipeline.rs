@@ -10,6 +10,7 @@ use futures_util::{FutureExt, StreamExt};
 
 use super::{Charge, Priority, SMALL_BYTES};
 use crate::gateway::access::Access;
+use crate::gateway::arrival::{ARRIVAL, Arrival, Receipt, Timeline};
 
 /// The maximum number of concurrent requests per client.
 pub(in crate::gateway) const CONCURRENCY_MAX: usize = 64;
@@ -66,8 +67,12 @@ struct Slot<T> {
     reply: Option<T>,
 }
 
-/// A request's number, and its access to its key.
-type Ticket = (usize, Access);
+#[derive(Clone, Copy)]
+struct Ticket {
+    number: usize,
+    access: Access,
+    receipt: Receipt,
+}
 
 enum Progress<T, J> {
     Reply(usize, T),
@@ -80,12 +85,14 @@ struct Queue<J> {
     running: usize,
     /// The access mode of the running requests.
     access: Access,
+    /// Each key has its own, so that progress on other keys does not hide a stall.
+    timeline: Timeline,
 }
 
 impl<J> Queue<J> {
     fn is_ready(&self) -> bool {
-        self.waiting.front().is_some_and(|((_, access), _)| {
-            self.running == 0 || (self.access, *access) == (Access::Read, Access::Read)
+        self.waiting.front().is_some_and(|(ticket, _)| {
+            self.running == 0 || (self.access, ticket.access) == (Access::Read, Access::Read)
         })
     }
 
@@ -93,21 +100,26 @@ impl<J> Queue<J> {
     where
         J: Job<T>,
     {
-        let &((number, access), _) = self.waiting.front()?;
+        let &(Ticket { number, access, receipt }, _) = self.waiting.front()?;
         if !self.is_ready() {
             return None;
         }
         self.running += 1;
         self.access = access;
+        let arrival = self.timeline.start(receipt, Arrival::now());
+        // A batch has one arrival, which must not precede the receipt of any of its jobs.
+        let received = self.waiting.iter().take_while(|(ticket, _)| ticket.receipt.earliest <= arrival.at);
         if access == Access::Write
             && self.waiting.len() > 1
-            && let len @ 2.. = J::batch_len(self.waiting.iter().map(|(_, job)| job))
+            && let len @ 2.. = J::batch_len(received.map(|(_, job)| job))
         {
             let (tickets, jobs) = self.waiting.drain(..len).unzip();
-            return Some(J::run_batch(jobs).map(|rest| Progress::Batch(tickets, rest)).boxed());
+            return Some(
+                ARRIVAL.scope(arrival, J::run_batch(jobs)).map(|rest| Progress::Batch(tickets, rest)).boxed(),
+            );
         }
         let (_, job) = self.waiting.pop_front()?;
-        Some(job.run().map(move |reply| Progress::Reply(number, reply)).boxed())
+        Some(ARRIVAL.scope(arrival, job.run()).map(move |reply| Progress::Reply(number, reply)).boxed())
     }
 }
 
@@ -127,6 +139,8 @@ pub(in crate::gateway) struct Pipeline<T, J = BoxFuture<'static, T>> {
     /// A decaying maximum of the sizes of recent replies with values.
     reply_bytes: usize,
     size_of: fn(&T) -> usize,
+    /// Follows the timelines of all keys.
+    timeline: Timeline,
 }
 
 impl<T: 'static> Pipeline<T> {
@@ -135,9 +149,10 @@ impl<T: 'static> Pipeline<T> {
         &mut self,
         claim: Claim,
         charge: Charge,
+        receipt: Receipt,
         reply: impl Future<Output = T> + Send + 'static,
     ) {
-        self.push(claim, charge, reply.boxed());
+        self.push(claim, charge, receipt, reply.boxed());
     }
 }
 
@@ -153,6 +168,7 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
             running: FuturesUnordered::new(),
             reply_bytes: VALUE_BYTES_MAX_DEFAULT,
             size_of,
+            timeline: Timeline::default(),
         }
     }
 
@@ -193,10 +209,12 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
     }
 
     /// Adds an admitted request. It starts only in [`Self::next`], so that those added meanwhile can share its work.
-    pub(in crate::gateway) fn push(&mut self, claim: Claim, charge: Charge, job: J) {
-        let empty = Queue { waiting: VecDeque::new(), running: 0, access: Access::Read };
+    pub(in crate::gateway) fn push(&mut self, claim: Claim, charge: Charge, receipt: Receipt, job: J) {
+        let empty =
+            Queue { waiting: VecDeque::new(), running: 0, access: Access::Read, timeline: self.timeline };
         let queue = self.queues.entry(claim.key.clone()).or_insert(empty);
-        queue.waiting.push_back(((self.first.wrapping_add(self.slots.len()), claim.access), job));
+        let number = self.first.wrapping_add(self.slots.len());
+        queue.waiting.push_back((Ticket { number, access: claim.access, receipt }, job));
         if queue.waiting.len() == 1 && queue.is_ready() {
             self.ready.push_back(claim.key.clone());
         }
@@ -231,6 +249,7 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
         {
             let Some(queue) = self.queues.get_mut(&key) else { continue };
             self.running.extend(queue.start_next());
+            self.timeline.follow(&queue.timeline);
             if queue.is_ready() {
                 self.ready.push_back(key);
             }
@@ -240,7 +259,7 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
     fn record(&mut self, progress: Progress<T, J>) -> Option<()> {
         let number = match &progress {
             Progress::Reply(number, _) => *number,
-            Progress::Batch(tickets, _) => tickets.first()?.0,
+            Progress::Batch(tickets, _) => tickets.first()?.number,
         };
         let slot = self.slots.get_mut(number.wrapping_sub(self.first))?;
         let queue = self.queues.get_mut(&slot.claim.key)?;
@@ -269,12 +288,15 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
 #[cfg(test)]
 mod tests {
     use std::sync::{Arc, Mutex};
+    use std::time::Duration;
 
     use futures_util::future::pending;
     use tokio::sync::oneshot;
+    use tokio::time::Instant;
 
     use super::super::Pool;
     use super::*;
+    use crate::gateway::arrival::LATE;
 
     fn claim(key: &str, access: Access) -> Claim {
         Claim { key: Some(key.to_owned().into()), access, returns_value: access == Access::Read }
@@ -296,7 +318,7 @@ mod tests {
             assert!(pipeline.admit(&claim, &charge, 0, None));
             let (gate, opened) = oneshot::channel::<()>();
             gates.insert(number, gate);
-            pipeline.start(claim, charge, async move {
+            pipeline.start(claim, charge, Receipt::at(Instant::now()), async move {
                 started.lock().unwrap().push(number);
                 opened.map(|_| number).await
             });
@@ -317,6 +339,21 @@ mod tests {
         assert_eq!(pool.used(), 0);
     }
 
+    #[tokio::test]
+    async fn progress_on_another_key_does_not_hide_a_stall() {
+        let pool = Pool::new(1 << 30);
+        let mut pipeline = Pipeline::<Arrival>::new(|_| 1);
+        let receipt = Receipt::at(Instant::now());
+        let steady = [("steady", LATE / 4); 5];
+        for (key, takes) in [("stalled", LATE), ("stalled", Duration::ZERO)].into_iter().chain(steady) {
+            let job = tokio::time::sleep(takes).map(|()| Arrival::current());
+            pipeline.start(claim(key, Access::Write), pool.charge(), receipt, job);
+        }
+        let stalled = pipeline.next().await.unwrap();
+        let behind = pipeline.next().await.unwrap();
+        assert_eq!(behind.at - stalled.at, Duration::from_micros(1));
+    }
+
     #[test]
     fn waiting_requests_are_limited_in_number_and_by_the_budget() {
         let admitted = |budget, keys: usize, access| {
@@ -327,7 +364,7 @@ mod tests {
                 let claim = claim(&(number % keys).to_string(), access);
                 let charge = pool.charge();
                 if pipeline.admit(&claim, &charge, 0, None) {
-                    pipeline.start(claim, charge, pending());
+                    pipeline.start(claim, charge, Receipt::at(Instant::now()), pending());
                 }
             }
             pipeline.slots.len()

@@ -28,6 +28,8 @@ pub(super) struct Call {
 pub(super) enum Format {
     /// A flag is 1 or 0.
     Plain,
+    /// Like `Plain`, for a result that the client does not get.
+    Internal,
     /// A flag is OK or nil.
     Status,
     /// The reply to TYPE.
@@ -80,7 +82,7 @@ impl Call {
             (Output::Type(data_type), _) => Reply::Status(type_name(data_type)),
             (Output::Absent, Format::Type) => Reply::Status("none"),
             (Output::Flag(true), Format::Status) => OK,
-            (Output::Flag(flag), Format::Plain) => Reply::Integer(flag.into()),
+            (Output::Flag(flag), Format::Plain | Format::Internal) => Reply::Integer(flag.into()),
             (Output::Integer(number), _) => Reply::Integer(number),
             (Output::Value(value), _) => Reply::Bulk(value.0),
             _ => Reply::Null,

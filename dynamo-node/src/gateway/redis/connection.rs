@@ -200,7 +200,8 @@ impl Connection<'_> {
             self.session.verify(&name, &arguments).await;
             let work = self.session.dispatch(&name, command, arguments).sharing(&mut self.reads);
             running.publish(&self.session);
-            self.running.push(claim, charge, Task { work, running });
+            let receipt = self.session.database.caller.input.receipt();
+            self.running.push(claim, charge, receipt, Task { work, running });
         }
     }
 

@@ -10,7 +10,6 @@ use dynamo_types::context::Context;
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::{Name, RequestId};
 use dynamo_types::key::{Key, Value};
-use dynamo_types::map::ConflictPolicy;
 use dynamo_types::redis::{DEFAULT_DATABASES, default_bucket};
 use dynamo_types::token::Token;
 use dynamo_types::wire::client::Got;
@@ -212,14 +211,17 @@ impl Database {
         let held = self.backend.memory.buffers.charge();
         held.set(got.map_or(0, value_bytes));
         let bucket = self.bucket_to_write().await?;
-        let now_us = self.backend.now_us();
-        let decided =
-            command.decide(got, bucket.policy, now_us).map_err(|Conflict(count)| siblings(key, count))?;
+        let decided = command
+            .decide(got, bucket.policy, self.backend.arrival_us())
+            .map_err(|Conflict(count)| siblings(key, count))?;
         let Some(mutation) = decided else { return Ok(None) };
+        if let Some(got) = got {
+            self.backend.check_not_overtaken(got)?;
+        }
         let before = mutation.context.clone();
         let stamping = mutation.stamping;
         let (id, written) =
-            self.backend.put_at(mutation.into_put(bucket.id, key.clone()), now_us / 1_000, stamping).await?;
+            self.backend.put_stamped(bucket, mutation.into_put(bucket.id, key.clone()), stamping).await?;
         // A write with concurrent siblings returns no context, so identify it by its request id.
         Ok(Some(written.context.or_else(|| self.with_request(key, before.as_ref(), id))))
     }
@@ -239,8 +241,7 @@ impl Database {
     /// would make the write conditional.
     fn token(&self, key: &Key) -> Option<Token> {
         let bucket = self.bucket().ok()??;
-        let has_siblings = bucket.policy == ConflictPolicy::Siblings && !self.backend.is_linearizable(bucket);
-        has_siblings.then(|| Token::of(bucket.id, key))
+        self.backend.keeps_siblings(bucket).then(|| Token::of(bucket.id, key))
     }
 }
 

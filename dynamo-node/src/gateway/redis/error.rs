@@ -13,6 +13,8 @@ pub(super) struct Error {
     /// `None` if the error is part of normal use, or repeats an earlier one.
     pub(super) code: Option<ErrorCode>,
     pub(super) message: String,
+    /// The command was refused because its key has a later write.
+    pub(super) is_overtaken: bool,
 }
 
 macro_rules! prefixes {
@@ -31,7 +33,7 @@ macro_rules! prefixes {
             /// An error with this prefix and its default code.
             pub(super) fn error(self, message: impl Display) -> Error {
                 let code = match self { $(Self::$variant => $code),* };
-                Error { prefix: self, code, message: message.to_string() }
+                Error { prefix: self, code, message: message.to_string(), is_overtaken: false }
             }
         }
     };
@@ -103,7 +105,7 @@ impl Error {
 
     /// An `ERR` that has this error as its cause.
     pub(super) fn causing(&self, effect: &str) -> Self {
-        Self { prefix: Prefix::Err, code: self.code, message: format!("{effect}: {}", self.message) }
+        Self { prefix: Prefix::Err, message: format!("{effect}: {}", self.message), ..*self }
     }
 
     /// Whether a valid command hit a limit that Redis does not have.
@@ -115,13 +117,15 @@ impl Error {
 
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
+        let is_overtaken = matches!(failure, Failure::Overtaken { .. });
         let prefix = match failure.kind() {
+            ErrorCode::Busy => Prefix::TryAgain,
             ErrorCode::NotAuthorised => Prefix::NoPerm,
             ErrorCode::OverQuota => Prefix::Oom,
             _ if failure.outcome() == Outcome::Unchanged && failure.is_worth_retrying() => Prefix::TryAgain,
             _ => Prefix::Err,
         };
-        prefix.error(&failure).tagged(failure.kind())
+        Self { is_overtaken, ..prefix.error(&failure).tagged(failure.kind()) }
     }
 }
 

@@ -1,7 +1,6 @@
 //! Commands for keys of any type: existence checks, deletion and listing.
 
 use std::collections::BTreeSet;
-use std::slice;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -15,9 +14,8 @@ use futures_util::future::{join_all, try_join_all};
 
 use super::CONCURRENCY_MAX;
 use super::call::type_name;
-use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, database_count, parse_keys};
-use crate::gateway::access::Access;
+use super::codec::{BYTES_MAX, Error, Outcome, Reply, integer, keyword};
+use super::database::{Database, parse_keys};
 use crate::gateway::backend::Found;
 use crate::gateway::listing::KeyScanner;
 
@@ -37,7 +35,7 @@ const PATTERN_BYTES_MAX: usize = 512;
 /// Under a rate limit, listing this many keys costs one request.
 const LISTED_KEYS_PER_REQUEST: usize = 100;
 
-async fn next_keys(
+pub(super) async fn next_keys(
     database: &Database,
     scanner: &mut KeyScanner,
     limit: u32,
@@ -74,7 +72,7 @@ pub(super) async fn delete(database: &Database, args: &[Bytes]) -> Outcome {
     }
 }
 
-pub(super) async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
+async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
     let mut count = 0;
     for keys in keys.chunks(CONCURRENCY_MAX) {
         count += join_all(keys.iter().map(|key| delete_one(database, key)))
@@ -211,81 +209,6 @@ async fn page(database: &Database, cursor: u64, count: u32, prefix: &[u8]) -> Re
         }
     }
     Ok((0, found))
-}
-
-pub(super) async fn flush(database: &Database, args: &[Bytes]) -> Outcome {
-    flush_databases("FLUSHDB", slice::from_ref(database), args).await
-}
-
-pub(super) async fn flush_all(database: &Database, args: &[Bytes]) -> Outcome {
-    flush_databases("FLUSHALL", &all_databases(database), args).await
-}
-
-pub(super) fn all_databases(database: &Database) -> Vec<Database> {
-    (0..database_count(&database.backend.config)).filter_map(|number| database.other(number)).collect()
-}
-
-pub(super) fn check_flush(databases: &[Database], args: &[Bytes]) -> Result<(), Error> {
-    if args.len() > 1 || args.iter().any(|arg| !["SYNC", "ASYNC"].contains(&keyword(arg).as_str())) {
-        return Err(Error::syntax());
-    }
-    for database in databases {
-        database.authorise(Access::Write)?;
-        database.caller.authorise_flush(&database.backend)?;
-        if !database.is_dedicated() {
-            let name = &database.name;
-            return Err(Error::new(format_args!(
-                "bucket {name} may be shared with other applications, so nothing was flushed; use \
-                 `dynamo-ctl bucket delete`"
-            )));
-        }
-    }
-    Ok(())
-}
-
-async fn flush_databases(command: &str, databases: &[Database], args: &[Bytes]) -> Outcome {
-    check_flush(databases, args)?;
-    let mut has_begun = false;
-    match flush_each(command, databases, &mut has_begun).await {
-        Err(error) if has_begun => {
-            Err(error.with_note("the flush is incomplete: some keys may be deleted already"))
-        }
-        outcome => outcome,
-    }
-}
-
-async fn flush_each(command: &str, databases: &[Database], has_begun: &mut bool) -> Outcome {
-    for database in databases {
-        let Some(bucket) = database.existing_bucket().await? else { continue };
-        let Database { backend, caller, name, .. } = database;
-        let scanner = KeyScanner::new(backend, bucket.id, None)?;
-        let mut deleted = 0;
-        let entry = backend.auditor().flush_starting(&caller.for_audit(backend), command, name).await;
-        let result = delete_listed(database, scanner, has_begun, &mut deleted).await;
-        if let Some(entry) = entry {
-            let error = result.as_ref().err().map(Error::to_string);
-            backend.auditor().flush_ended(entry, deleted, error.as_deref()).await;
-        }
-        result?;
-    }
-    Ok(OK)
-}
-
-async fn delete_listed(
-    database: &Database,
-    mut scanner: KeyScanner,
-    has_begun: &mut bool,
-    deleted: &mut u64,
-) -> Result<(), Error> {
-    while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
-        for keys in keys.chunks(CONCURRENCY_MAX) {
-            *has_begun = true;
-            database.caller.add_cost(&database.backend, keys.len());
-            database.caller.meter.count(keys.len() as u64, None);
-            *deleted += delete_all(database, keys).await? as u64;
-        }
-    }
-    Ok(())
 }
 
 pub(super) fn pattern(arg: &[u8]) -> Result<&[u8], Error> {

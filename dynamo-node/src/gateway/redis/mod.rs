@@ -15,7 +15,7 @@
 //! | `server`, `info`, `diagnostics` | server commands |
 //! | `sentinel`, `failover` | discovery commands, and when clients are sent to another node |
 //! | `accounting` | counts commands, and applies rate limits |
-//! | `strings`, `collections`, `expiry`, `keyspace` | data commands on a `database` |
+//! | `strings`, `collections`, `expiry`, `keyspace`, `flush` | data commands on a `database` |
 //! | `contexts` | per-connection causal contexts, for buckets that keep siblings |
 
 mod accounting;
@@ -33,6 +33,7 @@ mod eval;
 mod exec;
 mod expiry;
 mod failover;
+mod flush;
 #[cfg(fuzzing)]
 pub mod fuzz;
 mod info;

@@ -26,6 +26,7 @@ use super::database::Database;
 use super::eval::{Eval, credential, timed};
 use super::transaction::abort_at_limit;
 use super::workers::Worker;
+use crate::gateway::arrival::{ARRIVAL, Arrival, LATE};
 use crate::gateway::backend::{Backend, Bucket, METER, unexpected_response};
 use crate::gateway::memory::Charge;
 use crate::observe::clients::Meter;
@@ -54,6 +55,7 @@ struct Job {
     key: Key,
     steps: Vec<Step>,
     expected: Option<Version>,
+    arrival: Arrival,
     deadline: Instant,
     meter: Arc<Meter>,
     /// Accounts for the replies' memory.
@@ -81,14 +83,17 @@ impl Queues {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn next_batch(&self, id: &QueueId) -> Option<Waiting> {
+    /// The next jobs that arrived within `spread` of the first.
+    fn next_batch(&self, id: &QueueId, spread: Duration) -> Option<Waiting> {
         let mut queues = self.lock();
         let Entry::Occupied(mut queue) = queues.entry(id.clone()) else { return None };
-        let count = queue.get().len().min(CONCURRENCY_MAX);
-        if count == 0 {
+        let Some(first) = queue.get().front().map(|(job, _)| job.arrival.at) else {
             queue.remove();
             return None;
-        }
+        };
+        let is_close = |at: Instant| at.max(first) - at.min(first) < spread;
+        let jobs = queue.get().iter().take(CONCURRENCY_MAX);
+        let count = jobs.take_while(|(job, _)| is_close(job.arrival.at)).count();
         Some(queue.get_mut().drain(..count).collect())
     }
 }
@@ -128,6 +133,7 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
         key: key.clone(),
         steps,
         expected,
+        arrival: Arrival::current(),
         deadline,
         meter: Arc::clone(&database.caller.meter),
         held,
@@ -166,7 +172,9 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
 }
 
 async fn serve(backend: &Backend, bucket: Bucket, id: &QueueId) {
-    while let Some(batch) = backend.scripts.queues.next_batch(id) {
+    // A commit counts from its oldest job, which makes the others look older (rule P22). Slow commits need large batches.
+    let spread = if backend.has_far_members() { LATE } else { LATE / 4 };
+    while let Some(batch) = backend.scripts.queues.next_batch(id, spread) {
         let (jobs, replies): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
         // The slow log attributes a batch to its first client.
         let Some(meter) = jobs.first().map(|job| Arc::clone(&job.meter)) else { continue };
@@ -177,11 +185,11 @@ async fn serve(backend: &Backend, bucket: Bucket, id: &QueueId) {
     }
 }
 
-/// A quota refuses a whole commit. The jobs then run singly, so that those which only read or remove succeed.
+/// A quota or a later write refuses a whole commit. The jobs then run singly, since it may stop only some.
 async fn commit_batch(backend: &Backend, bucket: Bucket, id: &QueueId, jobs: &[Arc<Job>]) -> Vec<JobResult> {
     match commit(backend, bucket, id, jobs).await {
         Ok(results) => results,
-        Err(error) if jobs.len() > 1 && error.code == Some(ErrorCode::OverQuota) => {
+        Err(error) if jobs.len() > 1 && (error.is_overtaken || error.code == Some(ErrorCode::OverQuota)) => {
             let mut results = Vec::new();
             for job in jobs {
                 let alone = commit(backend, bucket, id, slice::from_ref(job)).await;
@@ -209,7 +217,8 @@ async fn commit(
     };
     let held = backend.memory.buffers.charge();
     let mut reservation = None;
-    let result = async {
+    let arrival = jobs.iter().map(|job| job.arrival).min_by_key(|arrival| arrival.at);
+    let committing = async {
         let mut found = backend.update(update(Vec::new(), None)).await?;
         loop {
             let contents = found.contents.ok_or_else(unexpected_response)?;
@@ -233,8 +242,8 @@ async fn commit(
             reservation = getrandom::u64().ok();
             found = backend.update(update(Vec::new(), reservation)).await?;
         }
-    }
-    .await;
+    };
+    let result = ARRIVAL.scope(arrival.unwrap_or_else(Arrival::now), committing).await;
     backend.release(bucket, &id.key, reservation).await;
     result
 }

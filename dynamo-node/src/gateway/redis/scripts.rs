@@ -16,9 +16,10 @@ use futures_util::future::try_join_all;
 use super::codec::{Error, OK, Outcome, Prefix, Reply, keyword};
 use super::database::{Database, parse_key};
 use super::eval::{credential, timed};
+use super::flush::{check_flush, flush_key};
 use super::optimistic::Queues;
 use super::workers::Workers;
-use super::{CONCURRENCY_MAX, keyspace, lua};
+use super::{CONCURRENCY_MAX, lua};
 use crate::gateway::access::Access;
 use crate::gateway::listing::KeyScanner;
 
@@ -151,7 +152,9 @@ async fn flush(store: &Database) -> Outcome {
             let found = try_join_all(keys.iter().map(|key| stored(store, key))).await?;
             let scripts: Vec<_> =
                 keys.iter().zip(found).filter_map(|(key, source)| source.map(|_| key.clone())).collect();
-            keyspace::delete_all(store, &scripts).await?;
+            for scripts in scripts.chunks(CONCURRENCY_MAX) {
+                try_join_all(scripts.iter().map(|key| flush_key(store, key))).await?;
+            }
         }
     }
     Ok(OK)
@@ -227,7 +230,7 @@ pub(super) async fn script(database: &Database, args: &[Bytes]) -> Outcome {
             Ok(Reply::Array(found))
         }
         ("FLUSH", _) => {
-            keyspace::check_flush(&[], rest).and(database.authorise(Access::Write))?;
+            check_flush(&[], rest).and(database.authorise(Access::Write))?;
             if !is_unrestricted(database)? {
                 let message = "SCRIPT FLUSH requires a token for all buckets; no script was deleted";
                 return Err(Prefix::NoPerm.error(message).tagged(ErrorCode::NotAuthorised));

@@ -15,7 +15,9 @@ use super::collections::{self, Algebra, View, counted_keys, hashes, sets, with_n
 use super::database::{Database, parse_key};
 use super::expiry::{self, Unit};
 use super::session::Session;
-use super::{check, diagnostics, eval, info, keyspace, rename, scripts, sentinel, server, strings, watch};
+use super::{
+    check, diagnostics, eval, flush, info, keyspace, rename, scripts, sentinel, server, strings, watch,
+};
 use crate::gateway::access::Access::{self, Read, Write};
 use crate::gateway::memory::Claim;
 
@@ -218,10 +220,10 @@ pub(super) static COMMANDS: &[Command] = &[
     data!("keys", 2, Read, NO_KEY, keyspace::keys)
         .checked_by(|_, args| args.iter().try_for_each(|arg| keyspace::pattern(arg).map(drop))),
     data!("dbsize", 1, Read, NO_KEY, keyspace::size),
-    data!("flushdb", -1, Write, NO_KEY, keyspace::flush)
-        .checked_by(|database, args| keyspace::check_flush(slice::from_ref(database), args)),
-    data!("flushall", -1, Write, NO_KEY, keyspace::flush_all)
-        .checked_by(|database, args| keyspace::check_flush(&keyspace::all_databases(database), args)),
+    data!("flushdb", -1, Write, NO_KEY, flush::flush)
+        .checked_by(|database, args| flush::check_flush(slice::from_ref(database), args)),
+    data!("flushall", -1, Write, NO_KEY, flush::flush_all)
+        .checked_by(|database, args| flush::check_flush(&flush::all_databases(database), args)),
     key("getex", -2, Write, expiry::get_expiring).returns_value(),
     key("expire", -3, Write, |args| expiry::expire(args, Unit::Seconds)),
     key("pexpire", -3, Write, |args| expiry::expire(args, Unit::Milliseconds)),

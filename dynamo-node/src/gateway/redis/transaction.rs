@@ -154,5 +154,5 @@ pub(super) fn discarded(reason: Option<&Error>) -> Error {
         Some(reason) => format!("Transaction discarded because of: {reason}"),
         None => "Transaction discarded because of previous errors.".to_owned(),
     };
-    Error { prefix: Prefix::ExecAbort, code: reason.and_then(|reason| reason.code), message }
+    Error { code: reason.and_then(|reason| reason.code), ..Prefix::ExecAbort.error(message) }
 }

@@ -16,7 +16,8 @@ pub(super) use self::document::{document, line};
 use super::etag::with_etag;
 use super::render::{HttpResponse, Problem, json_response};
 use super::upload::Upload;
-use super::{Call, conditional, key};
+use super::{Call, conditional};
+use crate::gateway::arrival::ARRIVAL;
 
 /// The type that a route is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +59,7 @@ pub(super) async fn update(
 ) -> Result<HttpResponse, Problem> {
     let preconditions = conditional::preconditions(call, headers)?;
     let (text, _charge) = body.value(request::BODY_BYTES_MAX).await?;
+    let arrival = call.caller.input.start_request();
     let mut operations = request::parse(kind, text.as_bytes()).map_err(Problem::malformed)?;
     let names: Vec<_> = operations.iter().map(result_name).collect();
     let expiry = call.query.ttl_ms.map(|ms| Expiry::from_time_to_live_ms(Some(ms)));
@@ -71,9 +73,11 @@ pub(super) async fn update(
     update.preconditions = preconditions;
     update.convergent = Some(quorums);
     update.is_all_or_nothing = true;
-    let updated = conditional::send(call, update).await.map_err(|problem| match problem.code {
-        ErrorCode::ValueTooLong => Problem { code: ErrorCode::CollectionTooLarge, ..problem },
-        _ => problem,
+    let updated = ARRIVAL.scope(arrival, conditional::send(call, update)).await.map_err(|problem| {
+        match problem.code {
+            ErrorCode::ValueTooLong => Problem { code: ErrorCode::CollectionTooLarge, ..problem },
+            _ => problem,
+        }
     })?;
     if !updated.is_applied {
         return Ok(conditional::condition_failed(updated.version));
@@ -100,17 +104,6 @@ fn result_name(operation: &Operation) -> &'static str {
         Operation::RemoveMembers(_) | Operation::RemoveFields(_) => "removed",
         _ => "size",
     }
-}
-
-/// Deletes the key, unless a read finds another type.
-pub(super) async fn delete(
-    call: &Call,
-    key: Key,
-    kind: Kind,
-    headers: &HeaderMap,
-) -> Result<HttpResponse, Problem> {
-    document(call, Some(kind), &call.read(key.clone()).await?)?;
-    key::put(call, key, headers, None).await
 }
 
 /// The key's type, size or bucket does not allow the request.

@@ -1,0 +1,162 @@
+//! Dates each command, so that a delayed one does not undo a later write (rule P22).
+//!
+//! A command normally counts from its start. Otherwise every command of a deep pipeline would be late. Input that waited
+//! through a stall counts from before the stall, because its client may have given up and moved on.
+
+mod socket;
+
+use std::time::Duration;
+
+use dynamo_types::wire::rpc::LATE_MS;
+use tokio::time::Instant;
+
+pub(super) use self::socket::{DatedSocket, Input};
+use super::backend::{TIMEOUT, now_us};
+
+pub(super) const LATE: Duration = Duration::from_millis(LATE_MS);
+
+/// The time that it takes to work off the input behind a stall ages that input only up to this. A put that is over 5 s
+/// old needs a second round.
+const BACKLOG_AGE_MAX: Duration = Duration::from_secs(3);
+
+/// The resolution of last-writer-wins stamps.
+const STAMP_STEP: Duration = Duration::from_micros(1);
+
+tokio::task_local! {
+    /// The arrival of the command that a task runs. All its steps share it.
+    pub(super) static ARRIVAL: Arrival;
+}
+
+/// When some input reached this host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Receipt {
+    pub(super) earliest: Instant,
+    latest: Instant,
+}
+
+impl Receipt {
+    pub(super) fn at(time: Instant) -> Self {
+        Self { earliest: time, latest: time }
+    }
+}
+
+/// The time from which a command counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Arrival {
+    pub(super) at: Instant,
+    /// The same by the local wall clock, in Unix microseconds.
+    pub(super) wall_us: u64,
+    /// A version with a later stamp may really be older than the command.
+    pub(super) is_uncertain: bool,
+}
+
+impl Arrival {
+    pub(super) fn now() -> Self {
+        Self { at: Instant::now(), wall_us: now_us(), is_uncertain: false }
+    }
+
+    /// That of the current command. Work that belongs to no command arrives now.
+    pub(super) fn current() -> Self {
+        ARRIVAL.try_get().unwrap_or_else(|_| Self::now())
+    }
+
+    pub(super) fn age_ms(self) -> u32 {
+        u32::try_from(self.at.elapsed().as_millis()).unwrap_or(u32::MAX)
+    }
+
+    /// Reads no clock, so that times a microsecond apart get different stamps.
+    fn wall_us_at(self, at: Instant) -> u64 {
+        let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
+        self.wall_us.saturating_add(micros(at - self.at)).saturating_sub(micros(self.at - at))
+    }
+}
+
+/// Dates commands that start one after another.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Timeline {
+    last_start: Option<Instant>,
+    last_arrival: Option<Instant>,
+    stall: Option<Stall>,
+}
+
+/// A time in which input was waiting, and no command started.
+#[derive(Debug, Clone, Copy)]
+struct Stall {
+    end: Arrival,
+    age_max: Duration,
+}
+
+impl Timeline {
+    /// Dates a command that starts `now`.
+    pub(super) fn start(&mut self, receipt: Receipt, now: Arrival) -> Arrival {
+        let received = receipt.earliest;
+        let waiting_since = self.last_start.map_or(received, |start| start.max(received));
+        let earliest = self.last_arrival.map_or(received, |last| received.max(last + STAMP_STEP));
+        if now.at - waiting_since >= LATE {
+            self.stall = Some(Stall { end: now, age_max: BACKLOG_AGE_MAX.max(now.at - earliest) });
+        }
+        let arrival = match self.stall {
+            Some(Stall { end, age_max }) if received <= end.at => {
+                let at = earliest + (now.at - earliest).saturating_sub(age_max);
+                // The core stamps a write of that age later than its arrival (rule P5).
+                let follows_old_write = self.last_arrival.is_some_and(|last| now.at - last >= TIMEOUT);
+                let is_uncertain = follows_old_write || receipt.latest - at >= LATE;
+                Arrival { at, wall_us: end.wall_us_at(at), is_uncertain }
+            }
+            _ => now,
+        };
+        self.last_start = Some(now.at);
+        self.last_arrival = Some(arrival.at);
+        arrival
+    }
+
+    /// Makes the next command follow those of `other` too.
+    pub(super) fn follow(&mut self, other: &Self) {
+        self.last_start = self.last_start.max(other.last_start);
+        self.last_arrival = self.last_arrival.max(other.last_arrival);
+        self.stall = self.stall.into_iter().chain(other.stall).max_by_key(|stall| stall.end.at);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Starts commands that were received and started at these milliseconds. Returns their stamps in microseconds.
+    fn stamps(commands: impl IntoIterator<Item = (u64, u64)>) -> Vec<u64> {
+        let zero = Instant::now();
+        let at = |ms| zero + Duration::from_millis(ms);
+        let mut timeline = Timeline::default();
+        let start = |(received_ms, started_ms)| {
+            let now = Arrival { at: at(started_ms), wall_us: started_ms * 1_000, is_uncertain: false };
+            timeline.start(Receipt::at(at(received_ms)), now).wall_us
+        };
+        commands.into_iter().map(start).collect()
+    }
+
+    #[test]
+    fn a_steady_pipeline_is_never_late() {
+        assert_eq!(stamps([(0, 0), (0, 300), (0, 600), (0, 900)]), [0, 300_000, 600_000, 900_000]);
+    }
+
+    #[test]
+    fn input_behind_a_stall_counts_from_before_it_but_not_from_before_its_receipt() {
+        let commands = [(0, 100), (0, 2_000), (0, 2_001), (1_500, 2_002), (2_001, 2_003)];
+        assert_eq!(stamps(commands), [100_000, 100_001, 100_002, 1_500_000, 2_003_000]);
+    }
+
+    #[test]
+    fn only_stalls_make_a_backlog_very_old() {
+        let steady = (5..=100).map(|step| (0, step * 100));
+        assert_eq!(stamps([(0, 0)].into_iter().chain(steady)).last(), Some(&7_000_000));
+        assert_eq!(stamps([(0, 0), (0, 5_000), (0, 10_000)]), [0, 1, 2]);
+    }
+
+    #[test]
+    fn input_that_arrived_during_a_pause_has_an_uncertain_date() {
+        let before = Instant::now();
+        let now = Arrival { at: before + 3 * LATE, ..Arrival::now() };
+        let arrival = Timeline::default().start(Receipt { earliest: before, latest: now.at }, now);
+        assert_eq!((arrival.at, arrival.is_uncertain), (before, true));
+    }
+}
