@@ -57,6 +57,12 @@ impl From<Operation> for Call {
 }
 
 impl Call {
+    /// Whether the client relies on the reply to be exact, as for an identifier or a one-time code.
+    pub(super) fn needs_majority(&self) -> bool {
+        matches!(self.operation, Operation::Increment(_) | Operation::Delete)
+            && !matches!(self.format, Format::Internal)
+    }
+
     /// The bucket and the key are for error messages.
     pub(super) fn apply(&self, bucket: &Name, key: &Key, draft: &mut Draft) -> Outcome {
         self.reply(bucket, key, draft.apply(&self.operation), draft.now_ms())

@@ -19,15 +19,15 @@ use crate::gateway::backend::Bucket;
 /// The consistency that an update requires.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Mode {
-    /// No majority, if the bucket and all operations allow that.
+    /// No consensus, if the bucket and all operations allow that.
     Convergent,
     /// Like `Convergent`, and also for SET, DEL and GETEX.
     Plain,
     /// Like `Convergent`, but all calls abort if one hits a limit. With several sites, it is also like `Plain`.
     Transaction,
-    /// A majority.
+    /// Consensus.
     Conditional,
-    /// A majority, and this version of the key.
+    /// Consensus, and this version of the key.
     IfVersion(Version),
 }
 
@@ -133,6 +133,9 @@ impl Database {
             Mode::Conditional => update,
             Mode::IfVersion(version) => update.only_if(version.into()),
         };
+        if let Some(quorums) = &mut update.convergent {
+            quorums.needs_majority = calls.iter().any(Call::needs_majority);
+        }
         update.allows_resets = match mode {
             Mode::Transaction => {
                 update.operations.iter().any(Operation::is_plain_write)

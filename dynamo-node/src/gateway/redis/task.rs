@@ -137,7 +137,7 @@ impl Rules {
     fn batch_len<'a>(&self, operations: impl Iterator<Item = &'a Operation>) -> usize {
         let mut len = 0;
         let mut bytes = 0;
-        let mut needs_majority = None;
+        let mut needs_consensus = None;
         let mut has_update = false;
         // The last operation is the one that `update` adds.
         for operation in operations.take(OPERATIONS_MAX - 1).take_while(|operation| self.may_share(operation))
@@ -148,7 +148,7 @@ impl Rules {
             }
             if operation.may_write() {
                 let own = self.is_linearizable || !(operation.is_convergent() || operation.is_plain_write());
-                if *needs_majority.get_or_insert(own) != own {
+                if *needs_consensus.get_or_insert(own) != own {
                     break;
                 }
                 has_update |= own || !self.may_be_put(operation);
@@ -165,7 +165,7 @@ impl Rules {
             && (self.is_linearizable || self.is_ordered || !operation.is_plain_write())
     }
 
-    /// Whether a write that needs no majority may run as a put when it is alone.
+    /// Whether a write that needs no consensus may run as a put when it is alone.
     fn may_be_put(&self, operation: &Operation) -> bool {
         match operation {
             Operation::Set { expiry, .. } => expiry.is_some(),

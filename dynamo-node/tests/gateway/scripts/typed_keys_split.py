@@ -3,7 +3,7 @@
 import json
 
 import redis
-from common import CLUSTER, eventually, port, same, shell
+from common import CLUSTER, eventually, exchange, http, port, same, shell
 
 clients = {node: redis.Redis(port=port("redis", node), retry=None, socket_timeout=50, decode_responses=True) for node in [1, 2, 3, 4]}
 
@@ -25,17 +25,25 @@ same([clients[1].sadd("cart", "milk", "eggs"), clients[2].incr("visits"), client
 for key in ["cart", "visits", "user"]:
     eventually(lambda key=key: shell(f"dynamo-ctl inspect -b redis-0 {key} --jq '[.replicas[].state] | unique[]' || true") == "current")
 
-# The side with two of the cart's three owners has a read quorum, so it can remove.
-owners = json.loads(shell("dynamo-ctl inspect -b redis-0 cart -o json"))["replicas"]
-in_a = sum(owner["node"] in ["node-1", "node-3"] for owner in owners)
-larger, smaller = (clients[1], clients[2]) if in_a == 2 else (clients[2], clients[1])
+
+def sides(key):
+    """A node on the side that has two of the key's three owners, and one on the other."""
+    owners = json.loads(shell(f"dynamo-ctl inspect -b redis-0 {key} -o json"))["replicas"]
+    return (1, 2) if sum(owner["node"] in ["node-1", "node-3"] for owner in owners) == 2 else (2, 1)
+
+
+larger, smaller = (clients[node] for node in sides("cart"))
+majority, minority = sides("visits")
 
 shell(f"dynamo-node dev --dir '{CLUSTER}' cut b")
 for node in [1, 2]:
     eventually(lambda node=node: states(node) == ["DN", "DN", "UN", "UN"])
 same([larger.srem("cart", "eggs"), larger.hset("user", "city", "London")], [1, 1])
 same([smaller.sadd("cart", "bread"), smaller.hset("user", "born", 1815)], [1, 1])
-assert larger.incrby("visits", 10) <= 11 and smaller.incrby("visits", 100) <= 101
+same(clients[majority].incrby("visits", 10), 11)
+for refused in ["INCR visits\r\n", "DEL visits\r\n", "MULTI\r\nINCR visits\r\nEXPIRE visits 900\r\nEXEC\r\n"]:
+    same(exchange(port("redis", minority), refused.encode()).splitlines()[-1].split()[0], b"-TRYAGAIN")
+same(http("POST", "/v1/buckets/redis-0/counters/visits", b'{"increment": 100}', node=minority)[0], 200)
 same(larger.smembers("cart"), {"milk"})
 
 shell(f"dynamo-node dev --dir '{CLUSTER}' heal")
