@@ -1,4 +1,4 @@
-//! Write order and expiry under clock skew, and nodes with stale metadata.
+//! Write order and expiry under clock skew and delays, and nodes with stale metadata.
 
 use dynamo_testkit::Lab;
 
@@ -16,6 +16,13 @@ fn skewed_clocks_lose_no_write_through_any_interface() {
         lab.await_health();
     }
     script(&lab, &cluster, "skewed_clocks");
+}
+
+#[test]
+fn abandoned_commands_undo_no_later_write() {
+    let lab = Lab::new();
+    lab.require("type python3");
+    script(&lab, &lab.dev(&["--zones", "3", "--partitions", "8"]), "abandoned");
 }
 
 #[test]
