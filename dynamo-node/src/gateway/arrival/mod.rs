@@ -5,6 +5,7 @@
 
 mod socket;
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use dynamo_types::wire::rpc::LATE_MS;
@@ -24,7 +25,7 @@ const STAMP_STEP: Duration = Duration::from_micros(1);
 
 tokio::task_local! {
     /// The arrival of the command that a task runs. All its steps share it.
-    pub(super) static ARRIVAL: Arrival;
+    static ARRIVAL: Cell<Arrival>;
 }
 
 /// When some input reached this host.
@@ -57,7 +58,12 @@ impl Arrival {
 
     /// That of the current command. Work that belongs to no command arrives now.
     pub(super) fn current() -> Self {
-        ARRIVAL.try_get().unwrap_or_else(|_| Self::now())
+        ARRIVAL.try_with(Cell::get).unwrap_or_else(|_| Self::now())
+    }
+
+    /// Runs the command that has this arrival.
+    pub(super) fn scope<F: Future>(self, command: F) -> impl Future<Output = F::Output> {
+        ARRIVAL.scope(Cell::new(self), command)
     }
 
     pub(super) fn age_ms(self) -> u32 {
@@ -69,6 +75,17 @@ impl Arrival {
         let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
         self.wall_us.saturating_add(micros(at - self.at)).saturating_sub(micros(self.at - at))
     }
+}
+
+/// Ends a command that may have written any key, for a long time. The core stamps an old write later than its arrival
+/// (rule P5), so the commands behind it would otherwise take its writes for later ones.
+pub(super) fn catch_up(input: &Input) {
+    let mut arrival = Arrival::current();
+    let at = arrival.at + arrival.at.elapsed().saturating_sub(BACKLOG_AGE_MAX);
+    arrival.wall_us = arrival.wall_us_at(at);
+    arrival.at = at;
+    _ = ARRIVAL.try_with(|current| current.set(arrival));
+    input.count_from(at);
 }
 
 /// Dates commands that start one after another.

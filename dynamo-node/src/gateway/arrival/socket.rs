@@ -24,13 +24,23 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(in crate::gateway) struct Input {
     receipt: Mutex<Receipt>,
+    /// No input counts from before this.
+    floor: Mutex<Option<Instant>>,
     timeline: Mutex<Timeline>,
 }
 
 impl Input {
     /// That of the bytes that were read last. A parser reads only when it needs more, so they completed its latest command.
     pub(in crate::gateway) fn receipt(&self) -> Receipt {
-        *lock(&self.receipt)
+        let mut receipt = *lock(&self.receipt);
+        if let Some(floor) = *lock(&self.floor) {
+            receipt.earliest = receipt.earliest.max(floor);
+        }
+        receipt
+    }
+
+    pub(super) fn count_from(&self, floor: Instant) {
+        *lock(&self.floor) = Some(floor);
     }
 
     /// Dates a request that has just been read completely, on a connection that runs one at a time.
@@ -62,7 +72,11 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl DatedSocket {
     pub(in crate::gateway) fn new(stream: TcpStream, pauses: Arc<Pauses>) -> Self {
-        let input = Input { receipt: Mutex::new(Receipt::at(Instant::now())), timeline: Mutex::default() };
+        let input = Input {
+            receipt: Mutex::new(Receipt::at(Instant::now())),
+            floor: Mutex::default(),
+            timeline: Mutex::default(),
+        };
         let state = State { stream, pauses, unread: VecDeque::new(), checked: None, is_empty: true };
         Self { state: Mutex::new(state), input: Arc::new(input) }
     }

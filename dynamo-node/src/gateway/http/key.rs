@@ -24,7 +24,6 @@ use super::types::{self, Kind};
 use super::upload::Upload;
 use super::{Call, conditional, watch};
 use crate::gateway::access::Access;
-use crate::gateway::arrival::ARRIVAL;
 use crate::gateway::backend::Found;
 
 const EXPIRES: HeaderName = HeaderName::from_static("dynamo-expires-ms");
@@ -206,10 +205,10 @@ pub(super) async fn put(
         types::document(call, kind, &Box::pin(call.read(key.clone())).await?)?;
     }
     if !preconditions.is_empty() {
-        return ARRIVAL.scope(arrival, Box::pin(conditional::write(call, key, value, preconditions))).await;
+        return arrival.scope(Box::pin(conditional::write(call, key, value, preconditions))).await;
     }
     let token = value.is_some().then(|| Token::of(call.bucket.id, &key));
-    let written = ARRIVAL.scope(arrival, call.write(Put { value, context, ..call.bucket.put(key) })).await?;
+    let written = arrival.scope(call.write(Put { value, context, ..call.bucket.put(key) })).await?;
     let tag = token.and_then(|token| {
         etag::written_version(
             &open(&call.backend.metadata().ok()?.secret, token, written.context.as_ref()?).ok()?,

@@ -10,7 +10,7 @@ use futures_util::{FutureExt, StreamExt};
 
 use super::{Charge, Priority, SMALL_BYTES};
 use crate::gateway::access::Access;
-use crate::gateway::arrival::{ARRIVAL, Arrival, Receipt, Timeline};
+use crate::gateway::arrival::{Arrival, Receipt, Timeline};
 
 /// The maximum number of concurrent requests per client.
 pub(in crate::gateway) const CONCURRENCY_MAX: usize = 64;
@@ -115,11 +115,11 @@ impl<J> Queue<J> {
         {
             let (tickets, jobs) = self.waiting.drain(..len).unzip();
             return Some(
-                ARRIVAL.scope(arrival, J::run_batch(jobs)).map(|rest| Progress::Batch(tickets, rest)).boxed(),
+                arrival.scope(J::run_batch(jobs)).map(|rest| Progress::Batch(tickets, rest)).boxed(),
             );
         }
         let (_, job) = self.waiting.pop_front()?;
-        Some(ARRIVAL.scope(arrival, job.run()).map(move |reply| Progress::Reply(number, reply)).boxed())
+        Some(arrival.scope(job.run()).map(move |reply| Progress::Reply(number, reply)).boxed())
     }
 }
 

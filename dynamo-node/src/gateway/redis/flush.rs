@@ -16,6 +16,7 @@ use super::codec::{Error, OK, Outcome, Reply, keyword};
 use super::database::{Database, database_count};
 use super::keyspace::next_keys;
 use crate::gateway::access::Access;
+use crate::gateway::arrival;
 use crate::gateway::listing::KeyScanner;
 
 pub(super) async fn flush(database: &Database, args: &[Bytes]) -> Outcome {
@@ -51,7 +52,13 @@ pub(super) fn check_flush(databases: &[Database], args: &[Bytes]) -> Result<(), 
 async fn flush_databases(command: &str, databases: &[Database], args: &[Bytes]) -> Outcome {
     check_flush(databases, args)?;
     let mut progress = Progress::default();
-    match flush_each(command, databases, &mut progress).await {
+    let result = flush_each(command, databases, &mut progress).await;
+    if let Some(database) = databases.first()
+        && progress.has_begun
+    {
+        arrival::catch_up(&database.caller.input);
+    }
+    match result {
         Err(error) if progress.has_begun => {
             Err(error.with_note("the flush is incomplete: some keys may be deleted already"))
         }

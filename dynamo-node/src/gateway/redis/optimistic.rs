@@ -26,7 +26,7 @@ use super::database::Database;
 use super::eval::{Eval, credential, timed};
 use super::transaction::abort_at_limit;
 use super::workers::Worker;
-use crate::gateway::arrival::{ARRIVAL, Arrival, LATE};
+use crate::gateway::arrival::{Arrival, LATE};
 use crate::gateway::backend::{Backend, Bucket, METER, unexpected_response};
 use crate::gateway::memory::Charge;
 use crate::observe::clients::Meter;
@@ -243,7 +243,7 @@ async fn commit(
             found = backend.update(update(Vec::new(), reservation)).await?;
         }
     };
-    let result = ARRIVAL.scope(arrival.unwrap_or_else(Arrival::now), committing).await;
+    let result = arrival.unwrap_or_else(Arrival::now).scope(committing).await;
     backend.release(bucket, &id.key, reservation).await;
     result
 }

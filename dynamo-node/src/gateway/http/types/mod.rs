@@ -17,7 +17,6 @@ use super::etag::with_etag;
 use super::render::{HttpResponse, Problem, json_response};
 use super::upload::Upload;
 use super::{Call, conditional};
-use crate::gateway::arrival::ARRIVAL;
 
 /// The type that a route is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,12 +72,11 @@ pub(super) async fn update(
     update.preconditions = preconditions;
     update.convergent = Some(quorums);
     update.is_all_or_nothing = true;
-    let updated = ARRIVAL.scope(arrival, conditional::send(call, update)).await.map_err(|problem| {
-        match problem.code {
+    let updated =
+        arrival.scope(conditional::send(call, update)).await.map_err(|problem| match problem.code {
             ErrorCode::ValueTooLong => Problem { code: ErrorCode::CollectionTooLarge, ..problem },
             _ => problem,
-        }
-    })?;
+        })?;
     if !updated.is_applied {
         return Ok(conditional::condition_failed(updated.version));
     }
