@@ -69,6 +69,7 @@ pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bo
         // Allows for skew between two nodes, and between each node and its client.
         stamps_until: Timestamp(cx.cluster_time.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
         is_all_or_nothing: false,
+        arrived: None,
         late: None,
     }
 }

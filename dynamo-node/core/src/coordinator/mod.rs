@@ -268,9 +268,9 @@ impl Coordinator {
 
     /// Lets the operations and takeovers that wait for a node go on without it.
     pub(crate) fn unresponsive(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
-        use Operation::{Converge, Delegate, Forward, Get, Propose, Put};
+        use Operation::{Converge, Delegate, Forward, Get, Put};
         let fails_over = |operation: &Operation| {
-            matches!(operation, Get(_) | Put(_) | Converge(_) | Propose(_) | Forward(_) | Delegate(_))
+            matches!(operation, Get(_) | Put(_) | Converge(_) | Forward(_) | Delegate(_))
         };
         for op in self.matching_ids(fails_over) {
             self.deliver(cx, view, op, Event::Unresponsive { node });

@@ -46,7 +46,7 @@ impl Silence {
         self.0.values().any(|watch| watch.state == State::Silent)
     }
 
-    /// Notes that a put waits for a node. Without epochs, leaving that node early would break the order.
+    /// Notes that a put waits for a node.
     pub(super) fn expect(
         &mut self,
         cx: &Context<'_>,
@@ -54,19 +54,18 @@ impl Silence {
         node: NodeId,
         row: impl FnOnce() -> Row,
     ) {
-        let is_watchable = view.state().has_epochs() && node != cx.me.node && !view.members.is_far(node);
-        if is_watchable && !self.0.contains_key(&node) {
+        if is_watchable(cx, view, node) && !self.0.contains_key(&node) {
             let due = cx.now.monotonic.plus_ms(probe_after_ms(view));
             self.0.insert(node, Watch { state: State::Expected, due, row: row() });
         }
     }
 
     /// Probes a node at once, because another has found it silent.
-    pub(super) fn suspect(&mut self, cx: &Context<'_>, view: View<'_>, node: NodeId, row: &Row) {
-        let is_new = !self.0.contains_key(&node);
-        self.expect(cx, view, node, || row.clone());
-        if is_new && let Some(watch) = self.0.get_mut(&node) {
-            watch.due = cx.now.monotonic;
+    pub(super) fn suspect(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId, row: &Row) {
+        if is_watchable(cx, view, node) && !self.0.contains_key(&node) {
+            probe(cx, node, row);
+            let due = cx.now.monotonic.plus_ms(answer_within_ms(view));
+            self.0.insert(node, Watch { state: State::Probed, due, row: row.clone() });
         }
     }
 
@@ -93,7 +92,7 @@ impl Silence {
         let now = cx.now.monotonic;
         let mut silent = Vec::new();
         self.0.retain(|&node, watch| {
-            let answer_ms = ANSWER_WITHIN_MS + 2 * view.members.responses.jitter_ms();
+            let answer_ms = answer_within_ms(view);
             let (state, wait_ms) = match watch.state {
                 _ if now < watch.due => return true,
                 // This node was stalled itself, so the answer may be waiting.
@@ -106,8 +105,7 @@ impl Silence {
                 _ if !is_awaited(cx, node) => return false,
                 State::Heard => (State::Expected, probe_after_ms(view)),
                 State::Expected => {
-                    let probe = VoteRequest::probe(cx.ids.operation(), watch.row.clone());
-                    cx.send(node, Body::AskVote(Box::new(probe)));
+                    probe(cx, node, &watch.row);
                     (State::Probed, answer_ms)
                 }
             };
@@ -121,4 +119,18 @@ impl Silence {
 
 fn probe_after_ms(view: View<'_>) -> u64 {
     PROBE_AFTER_MS + view.members.responses.write_jitter_ms()
+}
+
+fn answer_within_ms(view: View<'_>) -> u64 {
+    ANSWER_WITHIN_MS + 2 * view.members.responses.jitter_ms()
+}
+
+/// Without epochs, leaving a node early would break the order.
+fn is_watchable(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
+    view.state().has_epochs() && node != cx.me.node && !view.members.is_far(node)
+}
+
+fn probe(cx: &mut Context<'_>, node: NodeId, row: &Row) {
+    let probe = VoteRequest::probe(cx.ids.operation(), row.clone());
+    cx.send(node, Body::AskVote(Box::new(probe)));
 }

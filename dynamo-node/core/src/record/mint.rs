@@ -56,6 +56,8 @@ pub struct Bounds {
     pub stamps_until: Timestamp,
     /// Whether the write loses entirely to typed entries with a higher stamp, instead of replacing only their base (rule P19).
     pub is_all_or_nothing: bool,
+    /// When a node first received the write, by its coordinator's clock. Unlike the stamp, that does not depend on the client.
+    pub arrived: Option<Timestamp>,
     /// Set if the write must not undo a later one (rule P22).
     pub late: Option<Late>,
 }
@@ -69,6 +71,7 @@ impl Bounds {
         entries_until: Timestamp(0),
         stamps_until: Timestamp(u64::MAX),
         is_all_or_nothing: false,
+        arrived: None,
         late: None,
     };
 }
@@ -120,10 +123,12 @@ impl Record {
         self.check_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
+        // A late write must not hide the time of the one that has overtaken it.
+        let written = bounds.arrived.unwrap_or(stamp.wall).max(self.clock.time_of(dot.actor));
         let is_outranked =
             bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp);
         if is_outranked || (is_overtaken && write.policy == ConflictPolicy::Lww) {
-            self.clock.insert(dot, stamp.wall);
+            self.clock.insert(dot, written);
             return Ok(Minted::Fresh { dot, losses: Losses::default() });
         }
         self.clock.merge(&write.past.clock);
@@ -135,7 +140,7 @@ impl Record {
             is_short && seen.any(|(_, sibling)| sibling.request == *request)
         });
         let united = self.replace_seen(&write.past, &write.never_retried);
-        self.clock.insert(dot, stamp.wall);
+        self.clock.insert(dot, written);
         let Write { request, content, policy, expires, circumstances, .. } = write;
         let cut = Vec::new();
         self.siblings.insert(dot, Sibling { request, stamp, expires, policy, circumstances, cut, content });

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Entry, Item, Record};
 use crate::time::Timestamp;
-use crate::version::Actor;
+use crate::version::{Actor, Dot, Stamp};
 
 /// A write that has waited for [`LATE_MS`] or more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +28,12 @@ impl Late {
         written.0 > self.arrived.0.saturating_add(LATE_MS)
     }
 
+    /// Like [`Self::precedes`], for a stamp. Consensus dates its own back (rule P17).
+    fn precedes_stamp(self, stamp: Stamp, dot: Dot) -> bool {
+        let lag_ms = if dot.actor == Actor::CONSENSUS { LATE_MS } else { 0 };
+        self.precedes(Timestamp(stamp.wall.0.saturating_add(lag_ms)))
+    }
+
     pub(crate) fn failure(self) -> Failure {
         Failure::Overtaken { waited_ms: u32::try_from(self.age_ms).unwrap_or(u32::MAX) }
     }
@@ -37,10 +43,7 @@ impl Late {
         let (Operation::SetFields(fields), Item::Field(name, _)) = (operation, &entry.item) else {
             return false;
         };
-        // Consensus dates its entries back (rule P17).
-        let lag_ms = if entry.dot.actor == Actor::CONSENSUS { LATE_MS } else { 0 };
-        self.precedes(Timestamp(entry.stamp.wall.0.saturating_add(lag_ms)))
-            && fields.iter().any(|(field, _)| field == name)
+        self.precedes_stamp(entry.stamp, entry.dot) && fields.iter().any(|(field, _)| field == name)
     }
 }
 
@@ -62,8 +65,7 @@ impl Record {
     /// Whether the key has a write that began well after the late one.
     pub(crate) fn has_overtaken(&self, late: Late) -> bool {
         let written = self.clock.entries().map(|(_, at)| at);
-        let stamps = self.lww_stamp().into_iter().chain(self.typed.as_ref().map(|typed| typed.changed));
-        written.chain(stamps.map(|stamp| stamp.wall)).any(|at| late.precedes(at))
+        written.chain(self.typed.as_ref().map(|typed| typed.changed.wall)).any(|at| late.precedes(at))
     }
 
     /// Whether a late update could undo such a write.
@@ -82,6 +84,6 @@ impl Record {
         let is_increment =
             |operation: &Operation| !operation.may_write() || matches!(operation, Operation::Increment(_));
         !update.operations.iter().all(is_increment)
-            || self.reset_stamp().is_some_and(|stamp| late.precedes(stamp.wall))
+            || self.siblings.iter().any(|(&dot, base)| late.precedes_stamp(base.stamp, dot))
     }
 }

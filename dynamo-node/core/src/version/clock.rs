@@ -62,6 +62,11 @@ impl VectorClock {
         self.0.get(&actor).map_or(0, |entry| entry.counter)
     }
 
+    /// The time of an actor's last write, or zero.
+    pub(crate) fn time_of(&self, actor: Actor) -> Timestamp {
+        self.0.get(&actor).map_or_default(|entry| entry.at)
+    }
+
     /// Whether a write has been seen.
     pub fn contains(&self, dot: Dot) -> bool {
         dot.counter <= self.get(dot.actor)

@@ -97,13 +97,19 @@ fn a_former_coordinator_finishes_its_updates_of_other_keys() {
 fn owners_that_cannot_reach_each_other_never_repeat_a_number() {
     let (mut fixture, [a, b, ..]) = cluster();
     split(&mut fixture, &[a], &[b]);
-    for count in (1..20).step_by(2) {
-        let calls = [a, b].map(|node| begin(&mut fixture, node, KEY, INCR));
-        assert_eq!(
-            calls.map(|call| finish(&mut fixture, call)),
-            [count, count + 1].map(|count| Ok(Output::Integer(count)))
-        );
+    let mut counts = Vec::new();
+    for _ in 0..10 {
+        let calls = [a, b].map(|node| (node, begin(&mut fixture, node, KEY, INCR)));
+        for (node, call) in calls {
+            // A gateway retries what has written nothing.
+            let count = match finish(&mut fixture, call) {
+                Err(Failure::QuorumNotMet { .. }) => exact(&mut fixture, node, INCR),
+                result => result,
+            };
+            counts.push(count.unwrap());
+        }
     }
+    assert!((1..=20).all(|count| counts.contains(&Output::Integer(count))), "{counts:?}");
 }
 
 #[test]

@@ -173,3 +173,20 @@ fn a_conditional_write_outranks_an_earlier_put_that_it_has_missed() {
     fixture.run_for(10_000);
     assert_eq!(fixture.get(a, KEY), ["new"]);
 }
+
+#[test]
+fn an_interrupted_put_does_not_reset_later_increments() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    // The next coordinator has counted before.
+    fixture.admin(a, Command::Drain { drain: true }).unwrap();
+    write(&mut fixture, b, &INCR);
+    fixture.admin(a, Command::Drain { drain: false }).unwrap();
+    write(&mut fixture, a, &INCR);
+    let Received(retries, _) = receive(&mut fixture, &set("100"));
+    [b, c, d].into_iter().for_each(|other| fixture.split(a, other));
+    assert!(matches!(fixture.send(a, retries.request(1_000)), Err(Failure::OutcomeUnknown { .. })));
+    write(&mut fixture, b, &INCR);
+    fixture.heal();
+    fixture.run_for(10_000);
+    assert_eq!(fixture.get(c, KEY), ["101"]);
+}

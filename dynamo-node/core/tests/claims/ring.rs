@@ -547,5 +547,5 @@ fn a_joiners_request_runs_as_soon_as_its_coordinator_knows_of_the_join() {
 
 #[test]
 fn a_joiners_write_does_not_start_after_its_deadline() {
-    assert_eq!(put_through_an_unknown_joiner(10, 20), (false, vec![]));
+    assert_eq!(put_through_an_unknown_joiner(5, 20), (false, vec![]));
 }

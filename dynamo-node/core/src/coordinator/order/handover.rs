@@ -29,6 +29,12 @@ impl Order {
         tenure.is_some_and(|tenure| tenure.number().is_some() && tenure.since <= since)
     }
 
+    /// When this node took a row's partition from a coordinator that did not release it.
+    pub(super) fn forced_at(&self, view: View<'_>, row: &Row) -> Option<Instant> {
+        let tenure = self.tenures.get(&view.partition_of(row))?;
+        tenure.is_forced.then_some(tenure.since)
+    }
+
     /// The epoch under which a write that has its key's turn continues.
     pub(super) fn running_epoch(&self, view: View<'_>, row: &Row) -> Option<Epoch> {
         epoch_of(view, row, self.tenures.get(&view.partition_of(row))?.number())
@@ -149,10 +155,11 @@ impl Coordinator {
     }
 
     /// A put that has left a silent coordinator does not wait for it, once this node finds it silent too.
-    fn watch_predecessors(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) {
+    fn watch_predecessors(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row) {
         let has_failed_over = self.order.keys.get(row).is_some_and(KeyQueue::has_failed_over);
         if has_failed_over && let Some(tenure) = self.order.tenures.get(&view.partition_of(row)) {
-            tenure.awaited(cx, view).for_each(|node| self.silence.suspect(cx, view, node, row));
+            let awaited: Vec<NodeId> = tenure.awaited(cx, view).collect();
+            awaited.into_iter().for_each(|node| self.silence.suspect(cx, view, node, row));
         }
     }
 

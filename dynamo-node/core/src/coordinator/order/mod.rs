@@ -160,6 +160,7 @@ impl Coordinator {
         }
         for waiter in &mut waiters {
             waiter.fence = fence;
+            waiter.forced_at = self.order.forced_at(view, row);
             waiter.has_one_coordinator = self.order.is_held_since(view, row, waiter.arrival().cutoff());
         }
         self.enqueue(cx, view, row.clone(), waiters);
@@ -280,8 +281,15 @@ impl Coordinator {
         }
         self.hand_over_all(cx, view);
         let mut unordered = Vec::new();
+        let mut blocked = Vec::new();
         for (row, key) in self.order.keys.iter_mut().filter(|(_, key)| key.needs_polling()) {
             key.expire(cx, view);
+            let is_overdue = |next: &Queued| {
+                next.kind == Kind::Put && now.since_ms(next.since) >= cx.config.retry_after_ms
+            };
+            if key.waiting.front().is_some_and(is_overdue) {
+                blocked.push(row.clone());
+            }
             let leaves_queue = |queued: &Queued| match &queued.write {
                 _ if now >= queued.deadline => true,
                 Write::Put(_, request) => put_gives_up_order(cx, view, row, request),
@@ -292,5 +300,13 @@ impl Coordinator {
             unordered.push((row.clone(), key.take(leaves_queue)));
         }
         unordered.into_iter().for_each(|(row, batch)| self.start_queued(cx, view, &row, batch, None));
+        blocked.iter().for_each(|row| self.abort_updates(cx, view, row));
+    }
+
+    /// Ends the updates that have kept a put waiting for too long. Running beside them would break the order.
+    fn abort_updates(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row) {
+        if let Some(operation) = self.updates.turn_of(row).and_then(|op| self.remove(cx, op)) {
+            operation.end(cx, view.state().version, &unavailable(view));
+        }
     }
 }

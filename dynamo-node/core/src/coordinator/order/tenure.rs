@@ -33,6 +33,8 @@ pub(super) struct Tenure {
     highest: u64,
     /// When the last takeover ended. No other node has coordinated since.
     pub(super) since: Instant,
+    /// Whether that takeover left a predecessor behind, which may hold a write that it never replicated.
+    pub(super) is_forced: bool,
     /// Until then, this node leaves its clients' writes to others. It may be unable to reach the node that fenced it.
     pub(super) yields_until: Instant,
 }
@@ -92,6 +94,7 @@ impl Tenure {
             successors: BTreeMap::new(),
             highest: 0,
             since: Instant(u64::MAX),
+            is_forced: false,
             yields_until: Instant::default(),
         }
     }
@@ -240,6 +243,7 @@ impl Tenure {
             && now.since_ms(takeover.began) >= handover_ms(view)
             && awaited.iter().all(|&node| has_lasting_fault(cx, view, node));
         if is_free || is_impaired || self.is_overdue(cx) {
+            self.is_forced = !self.predecessors.is_empty();
             // Without a fence, an absent predecessor has to be asked when it returns.
             self.predecessors.retain(|node| !view.state().has_epochs() && !awaited.contains(node));
             self.stage = Stage::Held(takeover.number);

@@ -7,6 +7,7 @@ use dynamo_types::wire::rpc::{self, Answer, Stamping};
 
 use super::super::Step;
 use super::super::intake::bounds;
+use super::super::order::POLL_MS;
 use super::super::ranking::SecondRound;
 use super::super::update::UNKNOWN_AFTER_MS;
 use super::Put;
@@ -175,7 +176,8 @@ impl Put {
             _ => None,
         };
         let retry_at = replication.and_then(|replication| replication.retry_at);
-        let timers = [reroute_at, resend_at, hint_at, retry_at, self.doubts_at(), Some(self.deadline)];
+        let doubts_at = self.doubts_at().map(|at| at.max(now.plus_ms(POLL_MS)));
+        let timers = [reroute_at, resend_at, hint_at, retry_at, doubts_at, Some(self.deadline)];
         let ahead = timers.into_iter().flatten().filter(|&wake| wake > now);
         // All timers are in the past only if the last wake-up left work undone, so retry shortly.
         ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))

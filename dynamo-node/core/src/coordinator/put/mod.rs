@@ -110,6 +110,7 @@ impl Put {
         };
         bounds.is_all_or_nothing = may_be_repeated && state.is_ordered(request.bucket);
         if !matches!(identity.stamping, Stamping::Backdated(_)) {
+            bounds.arrived = Some(identity.arrival.wall(cx, cx.cluster_time));
             bounds.late = identity.arrival.late(cx, cx.cluster_time);
             put.blind = (put.fence.is_some() && is_blind(request)).then_some(identity.arrival);
         }

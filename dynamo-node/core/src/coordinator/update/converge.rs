@@ -293,6 +293,7 @@ impl Converge {
             arrived: arrivals.max().unwrap_or(cx.cluster_time),
             late: late.collect(),
             is_fenced: self.fence.is_some(),
+            takeover: first.takeover(cx),
             read,
             read_failure,
             request: first.identity.id,

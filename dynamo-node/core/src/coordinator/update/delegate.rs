@@ -11,6 +11,7 @@ use dynamo_types::wire::rpc::{Answer, Request, Response};
 use super::{UNKNOWN_AFTER_MS, convergent, unavailable, unknown, value_bytes};
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
+use crate::coordinator::order::POLL_MS;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::interface::message::{Body, KeyVote, VoteRequest, traffic_by_size};
@@ -105,9 +106,7 @@ impl Delegate {
             }
             (Event::Timer, None) if !self.untried.is_empty() => self.try_next(cx, view, op, false),
             (Event::Timer, None) => self.give_up(cx, view),
-            (Event::Timer | Event::Unresponsive { .. }, Some(proposer)) => {
-                self.await_response(cx, view, proposer)
-            }
+            (Event::Timer, Some(proposer)) => self.await_response(cx, view, proposer),
             _ => Step::Wait(self.wake),
         }
     }
@@ -165,7 +164,7 @@ impl Delegate {
             if !view.members.is_responsive(owner) {
                 return self.give_up(cx, view);
             }
-            self.wake = self.deadline;
+            self.wake = cx.now.monotonic.plus_ms(POLL_MS).min(self.deadline);
         }
         Step::Wait(self.wake)
     }

@@ -216,10 +216,10 @@ impl Poll {
         !self.is_quorum(|status| !matches!(status, Status::Abstains | Status::Failed))
     }
 
-    /// When a phase that has stored a proposal stops waiting for unresponsive owners, if that is still to come.
+    /// When a phase that has stored a proposal stops waiting for unresponsive owners.
     pub(super) fn doubts_at(&self, cx: &Context<'_>) -> Option<Instant> {
-        let at = self.began.plus_ms(UNKNOWN_AFTER_MS + 2 * cx.farthest_ms);
-        (self.has_proposal() && cx.now.monotonic < at).then_some(at)
+        let has_proposal = matches!(self.phase(), RoundPhase::Accept | RoundPhase::Commit);
+        has_proposal.then(|| self.began.plus_ms(UNKNOWN_AFTER_MS + 2 * cx.farthest_ms))
     }
 
     pub(super) fn is_stalled(&self, cx: &Context<'_>, view: View<'_>) -> bool {
@@ -227,11 +227,7 @@ impl Poll {
             |&node: &NodeId| view.members.is_responsive(node) || self.granted().any(|voter| voter == node);
         let lacks_majority =
             |list: &Nodes| list.iter().filter(|node| may_vote(node)).count() < majority_of(list.len());
-        self.has_proposal() && self.doubts_at(cx).is_none() && self.lists.iter().any(lacks_majority)
-    }
-
-    fn has_proposal(&self) -> bool {
-        matches!(self.phase(), RoundPhase::Accept | RoundPhase::Commit)
+        self.doubts_at(cx).is_some_and(|at| cx.now.monotonic >= at) && self.lists.iter().any(lacks_majority)
     }
 
     /// The failure to report without a majority.

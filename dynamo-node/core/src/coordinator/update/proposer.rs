@@ -14,6 +14,7 @@ use super::poll::{Poll, Status};
 use super::waiter::{Evaluated, Waiter};
 use super::{BATCH_MAX, is_queue_full, needed, trace, unavailable};
 use crate::context::Context;
+use crate::coordinator::order::POLL_MS;
 use crate::coordinator::overtaking::Arrival;
 use crate::coordinator::{Event, Step, sites};
 use crate::ids::OpId;
@@ -199,7 +200,8 @@ impl Proposer {
                 }
                 State::Polling(mut poll) => {
                     poll.ask(cx, view, &mut self.batch);
-                    let wakes = [poll.wake(), poll.doubts_at(cx), Some(self.deadline)];
+                    let doubts_at = poll.doubts_at(cx).map(|at| at.max(cx.now.monotonic.plus_ms(POLL_MS)));
+                    let wakes = [poll.wake(), doubts_at, Some(self.deadline)];
                     let wake = wakes.into_iter().flatten().min().unwrap_or(self.deadline);
                     self.state = State::Polling(poll);
                     return Step::Wait(wake);

@@ -49,6 +49,8 @@ pub(in crate::coordinator) struct Waiter {
     pub(in crate::coordinator) settings: Settings,
     /// The epoch under which it got its turn.
     pub(in crate::coordinator) fence: Option<Epoch>,
+    /// When this node took the key from a coordinator that had failed.
+    pub(in crate::coordinator) forced_at: Option<Instant>,
     /// Whether this node has coordinated all writes that could have overtaken it.
     pub(in crate::coordinator) has_one_coordinator: bool,
     pub(in crate::coordinator) deadline: Instant,
@@ -131,6 +133,7 @@ impl Waiter {
             task,
             settings,
             fence: None,
+            forced_at: None,
             has_one_coordinator: false,
             deadline,
             attempts,
@@ -197,6 +200,10 @@ impl Waiter {
             || self.settings.needs_majority
             || has(|operation| operation.is_removal() || (operation.is_plain_write() && !is_blind(operation)))
             || !has(is_blind)
+    }
+
+    pub(super) fn takeover(&self, cx: &Context<'_>) -> Option<Timestamp> {
+        Some(Timestamp(cx.cluster_time.0.saturating_sub(cx.now.monotonic.since_ms(self.forced_at?))))
     }
 
     /// Moves the late requests of a batch to its front, where they cannot undo the others.

@@ -6,6 +6,7 @@ use dynamo_types::id::RequestId;
 use dynamo_types::key::Value;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::conflict::Circumstances;
+use dynamo_types::wire::rpc::LATE_MS;
 use dynamo_types::wire::types::{Collection, DataType};
 use dynamo_types::wire::update::Contents;
 
@@ -15,6 +16,9 @@ use crate::record::update::Change;
 use crate::time::Timestamp;
 use crate::version::{Actor, Dot, Stamp};
 
+/// Bounds what a flapping node adds to a counter.
+const TOTALS_MAX: usize = 16;
+
 /// The write that makes a change.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Author {
@@ -23,6 +27,8 @@ pub(crate) struct Author {
     pub(crate) wall: Timestamp,
     /// The policy of a new base.
     pub(crate) policy: ConflictPolicy,
+    /// When its coordinator took the key from one that had failed.
+    pub(crate) takeover: Option<Timestamp>,
     /// Whether other sites write the key concurrently (rule P21).
     pub(crate) has_sites: bool,
     #[cfg(feature = "flaws")]
@@ -30,6 +36,13 @@ pub(crate) struct Author {
 }
 
 impl Author {
+    /// Whether an increment starts a new total. A failed coordinator may hold a reset that would drop the old one, and
+    /// with it increments from long after that reset (rule P22). Offsets allow only one total for each actor.
+    fn closes_total(self, first: Stamp) -> bool {
+        let is_exposed = self.takeover.is_some_and(|at| first.wall.0 < at.0.saturating_add(LATE_MS));
+        is_exposed && self.wall.0 > first.wall.0.saturating_add(LATE_MS) && !self.has_sites
+    }
+
     /// A plain version by this write.
     pub(crate) fn sibling(self, content: Content, expires: Option<Timestamp>) -> Sibling {
         Sibling {
@@ -112,8 +125,10 @@ impl Record {
 impl Typed {
     /// A total keeps its first stamp. With a new one, it would carry counts past a reset that its actor has not seen.
     fn increment(&mut self, by: i128, author: Author, stamp: Stamp) {
+        let totals = self.entries.iter().filter(|entry| entry.dot.actor == author.dot.actor).count();
+        let is_closed = |first| totals < TOTALS_MAX && author.closes_total(first);
         match self.entries.iter_mut().rfind(|entry| entry.dot.actor == author.dot.actor) {
-            Some(Entry { item: Item::Total(total), dot, stamp: first }) => {
+            Some(Entry { item: Item::Total(total), dot, stamp: first }) if !is_closed(*first) => {
                 *total = total.saturating_add(by);
                 *dot = author.dot;
                 if flaw!(author, restamps_totals) {

@@ -33,6 +33,8 @@ pub struct UpdateBatch {
     pub late: Vec<(usize, Late)>,
     /// Whether no other node of the site can have written the key since the read (rule P19).
     pub is_fenced: bool,
+    /// When their coordinator took the key from one that had failed.
+    pub takeover: Option<Timestamp>,
     /// `None`: no replica that responded has the key.
     pub read: Option<Read>,
     /// Why the read may lack acknowledged writes, if it did not reach R owners.
@@ -88,6 +90,7 @@ impl UpdateBatch {
             arrived: Timestamp(environment.now_ms),
             late: Vec::new(),
             is_fenced: false,
+            takeover: None,
             read: None,
             read_failure: None,
             request,
@@ -226,6 +229,7 @@ impl UpdateBatch {
             request: self.request,
             wall: self.arrived,
             policy: ConflictPolicy::Lww,
+            takeover: self.takeover,
             has_sites: self.sites.is_some(),
             #[cfg(feature = "flaws")]
             flaws: self.flaws,

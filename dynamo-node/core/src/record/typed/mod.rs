@@ -199,7 +199,7 @@ impl Record {
         self.typed.as_ref().map_or(&[], |typed| &typed.entries)
     }
 
-    pub(super) fn reset_stamp(&self) -> Option<Stamp> {
+    fn reset_stamp(&self) -> Option<Stamp> {
         let base = self.siblings.values().map(|sibling| sibling.stamp).max();
         base.max(self.lww_floor.map(|(stamp, _)| stamp))
     }

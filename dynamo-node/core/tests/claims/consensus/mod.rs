@@ -230,6 +230,10 @@ fn an_update_does_not_undo_a_concurrent_plain_delete() {
     fixture.client_skew_ms = -100;
     fixture.delete(2, KEY);
     fixture.is_lost = |_| false;
-    assert_eq!(sum(&mut fixture, call), Ok(8));
+    assert!(matches!(sum(&mut fixture, call), Err(Failure::OutcomeUnknown { .. })));
+    // A round that only reads completes the abandoned proposal.
+    let read = Update::new(fixture.bucket(), fixture.row(KEY).key().clone(), vec![Operation::Get]);
+    fixture.ask_within(4_000, 1, None, Verb::Update(read)).unwrap();
+    assert!(!fixture.object(fixture.owners(KEY)[0], KEY).unwrap().is_pending());
     assert_eq!(fixture.get(3, KEY), ["-"]);
 }

@@ -180,6 +180,9 @@ fn a_far_coordinator_that_has_just_responded_gets_an_update_without_a_probe() {
     use_bucket(fixture, ConflictPolicy::Lww, false);
     let node = fixture.owners(KEY)[1];
     let update = Verb::Update(increment(fixture).or_convergent());
+    // The first update of a partition also takes it over.
+    timed(fixture, node, update.clone());
+    fixture.run_for_precisely(RTT_MS);
     assert_eq!(timed(fixture, node, update.clone()).1, 4 * RTT_MS);
     timed(fixture, node, get(fixture, KEY, 3));
     assert_eq!(timed(fixture, node, update).1, 3 * RTT_MS);

@@ -229,9 +229,9 @@ fn a_forwarded_write_does_not_start_after_its_deadline() {
 #[test]
 fn a_node_that_resumes_still_takes_the_response_to_a_forwarded_write() {
     let (mut fixture, key) = cluster(2);
-    fixture.set_delay(20);
+    fixture.set_delay(8);
     let call = fixture.begin(5_000, 1, None, put(&fixture, &key, "eggs", 2));
-    fixture.run_for_precisely(12);
+    fixture.run_for_precisely(5);
     fixture.now_ms += 2_000;
     fixture.enqueue(1, Input::Tick);
     assert!(matches!(finish(&mut fixture, call).0, Ok(Answer::Written(_))));
