@@ -16,8 +16,11 @@ use super::backend::{TIMEOUT, now_us};
 
 pub(super) const LATE: Duration = Duration::from_millis(LATE_MS);
 
-/// The time that it takes to work off the input behind a stall ages that input only up to this. A put that is over 5 s
-/// old needs a second round.
+/// Load alone rarely stalls a command for this long.
+const LONG_STALL: Duration = Duration::from_secs(1);
+
+/// The time that it takes to work off the input behind a short stall ages that input only up to this. A put that is over
+/// 5 s old needs a second round, and can then overtake the next one.
 const BACKLOG_AGE_MAX: Duration = Duration::from_secs(3);
 
 /// The resolution of last-writer-wins stamps.
@@ -109,8 +112,12 @@ impl Timeline {
         let received = receipt.earliest;
         let waiting_since = self.last_start.map_or(received, |start| start.max(received));
         let earliest = self.last_arrival.map_or(received, |last| received.max(last + STAMP_STEP));
-        if now.at - waiting_since >= LATE {
-            self.stall = Some(Stall { end: now, age_max: BACKLOG_AGE_MAX.max(now.at - earliest) });
+        let waited = now.at - waiting_since;
+        if waited >= LATE {
+            let was_long = |stall: Stall| received <= stall.end.at && stall.age_max == Duration::MAX;
+            let is_long = waited >= LONG_STALL || self.stall.is_some_and(was_long);
+            let age_max = if is_long { Duration::MAX } else { BACKLOG_AGE_MAX.max(now.at - earliest) };
+            self.stall = Some(Stall { end: now, age_max });
         }
         let arrival = match self.stall {
             Some(Stall { end, age_max }) if received <= end.at => {
@@ -163,10 +170,12 @@ mod tests {
     }
 
     #[test]
-    fn only_stalls_make_a_backlog_very_old() {
-        let steady = (5..=100).map(|step| (0, step * 100));
-        assert_eq!(stamps([(0, 0)].into_iter().chain(steady)).last(), Some(&7_000_000));
-        assert_eq!(stamps([(0, 0), (0, 5_000), (0, 10_000)]), [0, 1, 2]);
+    fn only_a_long_stall_makes_a_backlog_very_old() {
+        let last_stamp = |stall_ms| {
+            let backlog = (stall_ms..=10_000).step_by(100).map(|started_ms| (0, started_ms));
+            stamps([(0, 0)].into_iter().chain(backlog)).pop()
+        };
+        assert_eq!([last_stamp(500), last_stamp(1_000)], [Some(7_000_000), Some(91)]);
     }
 
     #[test]
