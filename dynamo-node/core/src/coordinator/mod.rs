@@ -468,6 +468,9 @@ impl Coordinator {
         {
             self.order.remember_keeper(forward.request_id(), *from);
         }
+        if let Operation::Put(put) = &mut entry.operation {
+            put.note_later_puts(cx, &self.recent_writes);
+        }
         let waited = entry.operation.waiting();
         let mark = cx.mark();
         let (next_op, mut step) = entry.operation.on(cx, view, op, event, &self.acknowledgements);

@@ -86,6 +86,11 @@ impl RecentWrites {
         }
     }
 
+    /// Whether a blind put has succeeded that arrived well after this one.
+    pub(super) fn has_replaced(&self, row: &Row, arrival: Arrival) -> bool {
+        self.slot_of(row).is_some_and(|slot| slot.put > arrival.cutoff())
+    }
+
     /// The result of a write that must not run, because a later one has. A put that a later put would have replaced
     /// anyway succeeds.
     pub(super) fn result_of(
@@ -99,8 +104,7 @@ impl RecentWrites {
         if !arrival.is_late(cx) {
             return None;
         }
-        let (at, key) = position_of(row);
-        let slot = self.0.get(at).filter(|slot| slot.key == key)?;
+        let slot = self.slot_of(row)?;
         match &request.verb {
             Verb::Put(_) if matches!(request.options.stamping, Stamping::Backdated(_)) => None,
             Verb::Put(put) if is_blind(put) && slot.put > arrival.cutoff() => Some(replaced(view, row)),
@@ -109,6 +113,11 @@ impl RecentWrites {
             }
             _ => None,
         }
+    }
+
+    fn slot_of(&self, row: &Row) -> Option<&Slot> {
+        let (at, key) = position_of(row);
+        self.0.get(at).filter(|slot| slot.key == key)
     }
 
     fn claim(&mut self, row: &Row) -> Option<&mut Slot> {

@@ -164,6 +164,13 @@ impl Members {
         node == self.me || (self.liveness.is_reachable(node) && !self.responses.is_overdue(node))
     }
 
+    /// Whether a node is unresponsive, or has sent nothing for this long. Recent delays of others postpone the former.
+    pub(crate) fn has_been_silent(&self, cx: &Context<'_>, node: NodeId, for_ms: u64) -> bool {
+        let now = cx.now.monotonic;
+        let silence_ms = self.liveness.silence_ms(node, now).min(now.since_ms(self.schedule.cut_off));
+        !self.is_responsive(node) || (node != self.me && silence_ms >= for_ms + self.allowance_ms([node]))
+    }
+
     /// Whether a node is neither unresponsive nor lagging.
     pub(crate) fn is_prompt(&self, node: NodeId) -> bool {
         self.is_responsive(node) && !self.responses.is_lagging(node)

@@ -18,9 +18,13 @@ impl Order {
         self.tenures.entry(partition).or_insert_with(|| Tenure::new(partition))
     }
 
-    /// Whether this node was fenced in a row's partition a moment ago.
+    /// Whether this node leaves a row to other owners, because it was just fenced or its peers avoid it.
     pub(in crate::coordinator) fn yields(&self, cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
-        self.tenures.get(&view.partition_of(row)).is_some_and(|tenure| cx.now.monotonic < tenure.yields_until)
+        view.members.responses.is_avoided
+            || self
+                .tenures
+                .get(&view.partition_of(row))
+                .is_some_and(|tenure| cx.now.monotonic < tenure.yields_until)
     }
 
     /// Whether this node has been the only coordinator of a row since then.
@@ -137,9 +141,12 @@ impl Coordinator {
         if tenure.is_wanted(cx.me.node) && (tenure.is_overdue(cx) || !is_writing) {
             tenure.release(cx, view);
         }
-        let won = tenure.pursue(cx, view);
+        let turn = match tenure.pursue(cx, view) {
+            Some(number) => Some(Permit::All(number)),
+            None => tenure.step_back(cx, view, &self.silence).map(Permit::Puts),
+        };
         for row in &rows {
-            let permit = won.map_or_else(|| self.permit(cx, view, row), Permit::All);
+            let permit = turn.unwrap_or_else(|| self.permit(cx, view, row));
             self.next_turn(cx, view, row, permit);
             self.watch_predecessors(cx, view, row);
         }

@@ -96,7 +96,9 @@ impl KeyQueue {
         let is_over = |since| waited_ms(since) >= cx.config.suspect_after_ms;
         let has_lapsed = |Kept { since, caller }| {
             let is_slow = matches!(caller, Caller::Node(node, _) if !view.members.is_prompt(node));
-            is_over(since) || (is_slow && waited_ms(since) >= handover_ms(view))
+            let has_restarted = matches!(caller, Caller::Node(node, op)
+                if view.members.incarnations.of(node).is_some_and(|(_, current)| current != op.incarnation));
+            is_over(since) || ((is_slow || has_restarted) && waited_ms(since) >= handover_ms(view))
         };
         self.outranked.retain(|&(_, kept)| !has_lapsed(kept));
         // Consecutive reservations must not add up.

@@ -118,7 +118,10 @@ impl Tenure {
             {
                 Permit::All(number)
             }
-            Stage::Recalling(takeover) if self.lets_puts_pass(cx, view, silence, takeover) => {
+            Stage::Recalling(takeover)
+                if !self.has_prompt_successor(view, silence)
+                    && self.lets_puts_pass(cx, view, silence, takeover) =>
+            {
                 Permit::Puts(takeover.number)
             }
             _ => Permit::Nothing,
@@ -258,6 +261,20 @@ impl Tenure {
         None
     }
 
+    /// Ends a takeover that only lets puts pass, if it would hold up those of a successor. Returns its number, under
+    /// which the waiting puts still get a turn.
+    pub(super) fn step_back(&mut self, cx: &Context<'_>, view: View<'_>, silence: &Silence) -> Option<u64> {
+        let Stage::Recalling(takeover) = self.stage else { return None };
+        if !self.has_prompt_successor(view, silence)
+            || self.is_wanted(cx.me.node)
+            || !self.lets_puts_pass(cx, view, silence, takeover)
+        {
+            return None;
+        }
+        self.stage = Stage::Idle;
+        Some(takeover.number)
+    }
+
     /// Asks for the promises that are missing, or goes on once there are enough.
     fn prepare(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let Stage::Preparing(takeover, promisers) = &mut self.stage else { return };
@@ -295,9 +312,11 @@ impl Tenure {
         let is_late = cx.now.monotonic.since_ms(takeover.began) >= handover_ms(view);
         let has_failed =
             |node| silence.is_silent(node) || (is_late && view.members.responses.is_lagging(node));
-        self.successors.is_empty()
-            && self.awaited(cx, view).next().is_some()
-            && self.awaited(cx, view).all(has_failed)
+        self.awaited(cx, view).next().is_some() && self.awaited(cx, view).all(has_failed)
+    }
+
+    fn has_prompt_successor(&self, view: View<'_>, silence: &Silence) -> bool {
+        self.successors.keys().any(|&node| view.members.is_prompt(node) && !silence.is_silent(node))
     }
 
     fn takeover(&self) -> Option<Takeover> {

@@ -112,12 +112,7 @@ impl Put {
                         .map_or(Ending::Failed, |caller| Ending::Outranked { caller, is_first_round });
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())), ending);
                 }
-                // Where write quorums need not overlap, the clocks decide anyway.
-                Some(SecondRound::Never(_))
-                    if 2 * self.spread.needed() <= self.settings.quorums.nominal().n() =>
-                {
-                    self.answer(cx, view);
-                }
+                Some(SecondRound::Never(_)) if self.may_lose() => self.answer(cx, view),
                 Some(SecondRound::Never(Some(failure))) => self.fail(cx, view, failure),
                 Some(SecondRound::Never(None)) => self.fail_unknown(cx, view),
                 Some(SecondRound::Here(write)) => {
@@ -144,6 +139,11 @@ impl Put {
     /// could be at one site.
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         cx.now.monotonic < self.reroute_at && self.spread.awaits_owner(cx, view)
+    }
+
+    /// Whether an overtaken put succeeds all the same. Where write quorums need not overlap, the clocks decide anyway.
+    fn may_lose(&self) -> bool {
+        self.is_replaced || 2 * self.spread.needed() <= self.settings.quorums.nominal().n()
     }
 
     /// When updates stop waiting for unresponsive nodes. A put waits on, because it could only be retried.

@@ -22,7 +22,7 @@ pub(super) use self::phase::Ending;
 use self::phase::{Phase, Replication, Response, Round};
 use super::intake::{RequestIdentity, bounds, check_length, write_of};
 use super::never_retried::NeverRetried;
-use super::overtaking::{Arrival, is_blind};
+use super::overtaking::{Arrival, RecentWrites, is_blind};
 use super::ranking::FirstRound;
 use super::resend::{Acknowledgements, ResendTimer};
 use super::settings::{Overrides, Settings};
@@ -57,6 +57,8 @@ pub(super) struct Put {
     fence: Option<Epoch>,
     /// The arrival of a blind last-writer-wins put, until its success has been noted (rule P22).
     blind: Option<Arrival>,
+    /// Whether a later blind put has succeeded since this one began.
+    is_replaced: bool,
     /// Whether this node is an owner. Otherwise it coordinates as a fallback.
     as_owner: bool,
     spread: Spread,
@@ -154,6 +156,7 @@ impl Put {
             stamping: Stamping::Coordinator,
             fence,
             blind: None,
+            is_replaced: false,
             as_owner,
             spread,
             stopwatch: Stopwatch::start(cx, Kind::Put, partition),
@@ -204,6 +207,11 @@ impl Put {
     /// The epoch of the put, until it has responded.
     pub(super) fn fence(&self) -> Option<Epoch> {
         if self.response.is_due() { self.fence } else { None }
+    }
+
+    pub(super) fn note_later_puts(&mut self, cx: &Context<'_>, recent: &RecentWrites) {
+        self.is_replaced |=
+            self.blind.is_some_and(|arrival| arrival.is_late(cx) && recent.has_replaced(&self.row, arrival));
     }
 
     /// The arrival of a blind put that has just succeeded.

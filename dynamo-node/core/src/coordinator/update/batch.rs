@@ -228,6 +228,7 @@ impl<'a> Draft<'a> {
             request: waiter.identity.id,
             wall: waiter.backdated_ms().map_or_else(|| waiter.arrival().wall(cx, self.latest), Timestamp),
             policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
+            now: self.latest,
             takeover: waiter.takeover(cx),
             has_sites: self.view.state().merges_across_sites(self.row.bucket()),
             #[cfg(feature = "flaws")]

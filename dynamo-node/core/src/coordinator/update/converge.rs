@@ -253,11 +253,17 @@ impl Converge {
         if !state.has_local_conditions(bucket) {
             let is_decided =
                 read.as_ref().is_some_and(|(record, _)| record.is_decided_string(cx.cluster_time));
+            // A former coordinator's proposal may have been decided, so consensus has to complete it first (rule P19).
+            let is_pending = self.fence.is_some()
+                && failure.is_none()
+                && !state.merges_across_sites(bucket)
+                && view.may_propose(&self.row)
+                && read.as_ref().is_some_and(|(record, _)| record.is_pending());
             // The setting or the sites may have changed while a conditional update waited.
             let needs_consensus = |update: &Update| {
                 let stays_local =
                     update.may_converge() || (update.is_local && state.merges_across_sites(bucket));
-                !stays_local || (is_decided && copies_value(update))
+                !stays_local || is_pending || (is_decided && copies_value(update))
             };
             for mut waiter in self.batch.extract_if(.., |waiter| waiter.update().is_some_and(needs_consensus))
             {

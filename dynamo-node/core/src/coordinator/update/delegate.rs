@@ -161,7 +161,7 @@ impl Delegate {
     /// Waits for as long as the owner that has the update responds to probes.
     fn await_response(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) -> Step {
         if cx.now.monotonic >= self.doubts_at {
-            if !view.members.is_responsive(owner) {
+            if view.members.has_been_silent(cx, owner, UNKNOWN_AFTER_MS) {
                 return self.give_up(cx, view);
             }
             self.wake = cx.now.monotonic.plus_ms(POLL_MS).min(self.deadline);

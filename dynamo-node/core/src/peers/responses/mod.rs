@@ -56,6 +56,8 @@ pub(crate) struct Responses {
     pub(super) worst_outlier: Option<OutlierReport>,
     /// The outliers that several peers report.
     reported: Vec<OutlierReport>,
+    /// Whether several report this node. It would only take partitions back from the owners that they use.
+    pub(crate) is_avoided: bool,
 }
 
 impl Responses {

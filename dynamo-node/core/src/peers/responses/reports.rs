@@ -37,6 +37,9 @@ impl Responses {
         });
 
         let peers = near.filter(|(subject, _)| subject.is_reachable);
+        let is_about_me = |report: OutlierReport| report.node == me;
+        let critics = peers.clone().filter(|(_, record)| record.reports.is_some_and(is_about_me));
+        self.is_avoided = critics.count() >= REPORTERS_MIN;
         let mut reports: Vec<_> = peers
             .clone()
             .filter_map(|(_, record)| record.reports)

@@ -24,7 +24,10 @@ const TOTALS_MAX: usize = 16;
 pub(crate) struct Author {
     pub(crate) dot: Dot,
     pub(crate) request: RequestId,
+    /// When a node received it.
     pub(crate) wall: Timestamp,
+    /// When it runs, which is also when its TTL starts.
+    pub(crate) now: Timestamp,
     /// The policy of a new base.
     pub(crate) policy: ConflictPolicy,
     /// When its coordinator took the key from one that had failed.
@@ -112,6 +115,12 @@ impl Record {
         if change.contents == Contents::Absent || expires == self.expires() || is_kept {
             return false;
         }
+        // Of the sites' concurrent renewals, the last to start must win.
+        let stamp = if author.has_sites {
+            stamp.max(Stamp::at(author.now).next_write(author.request))
+        } else {
+            stamp
+        };
         // Another site may have a newer value. That cannot be partly purged while this one is still here.
         let renews_string =
             author.has_sites && self.siblings.values().any(|base| base.content != Content::Tombstone);

@@ -228,6 +228,7 @@ impl UpdateBatch {
             dot,
             request: self.request,
             wall: self.arrived,
+            now: self.wall(),
             policy: ConflictPolicy::Lww,
             takeover: self.takeover,
             has_sites: self.sites.is_some(),
