@@ -26,7 +26,7 @@ pub(super) fn start_clock(cx: &Context<'_>, view: View<'_>, request: &mut Reques
     if let Verb::Update(update) = &request.verb
         && (update.reservation.is_some()
             || matches!(update.preconditions.as_slice(), [Precondition::OneOf(_)]))
-        && view.members.schedule.cut_off < Arrival::of(cx, request).instant()
+        && !view.members.schedule.was_cut_off_since(cx, Arrival::of(cx, request).instant())
     {
         request.options.age_ms = 0;
     }

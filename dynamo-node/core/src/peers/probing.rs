@@ -30,7 +30,7 @@ pub(crate) struct Schedule {
     /// The end of this node's last long pause.
     resumed: Instant,
     /// When this node was last paused, or out of touch with most of its site.
-    pub(crate) cut_off: Instant,
+    pub(super) cut_off: Instant,
 }
 
 impl Schedule {
@@ -46,6 +46,11 @@ impl Schedule {
     /// Whether this node has had a long pause since then. A shard may ask before the node's own timer has fired.
     pub(crate) fn has_paused_since(&self, since: Instant, now: Instant) -> bool {
         since < self.resumed || (since < now && self.overdue_ms(now) >= LONG_PAUSE_MS)
+    }
+
+    /// Whether this node has been paused or cut off since then, so that others may have taken its place.
+    pub(crate) fn was_cut_off_since(&self, cx: &Context<'_>, since: Instant) -> bool {
+        since <= self.cut_off || self.overdue_ms(cx.now.monotonic) > cx.config.ping_interval_ms
     }
 
     /// How late the next tick is.

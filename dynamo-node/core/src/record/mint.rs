@@ -123,12 +123,11 @@ impl Record {
         self.check_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
-        // A late write must not hide the time of the one that has overtaken it.
-        let written = bounds.arrived.unwrap_or(stamp.wall).max(self.clock.time_of(dot.actor));
+        let written = bounds.arrived.unwrap_or(stamp.wall);
         let is_outranked =
             bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp);
         if is_outranked || (is_overtaken && write.policy == ConflictPolicy::Lww) {
-            self.clock.insert(dot, written);
+            self.clock.advance(dot, written);
             return Ok(Minted::Fresh { dot, losses: Losses::default() });
         }
         self.clock.merge(&write.past.clock);
@@ -140,7 +139,7 @@ impl Record {
             is_short && seen.any(|(_, sibling)| sibling.request == *request)
         });
         let united = self.replace_seen(&write.past, &write.never_retried);
-        self.clock.insert(dot, written);
+        self.clock.advance(dot, written);
         let Write { request, content, policy, expires, circumstances, .. } = write;
         let cut = Vec::new();
         self.siblings.insert(dot, Sibling { request, stamp, expires, policy, circumstances, cut, content });

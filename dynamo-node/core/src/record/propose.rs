@@ -23,7 +23,7 @@ impl Record {
             Some(latest) => self.reset_to(latest),
             None => self.remove_siblings(|_| true),
         }
-        self.clock.insert(dot, at);
+        self.clock.advance(dot, at);
         self.siblings.insert(dot, sibling);
     }
 
@@ -31,7 +31,7 @@ impl Record {
     pub(super) fn rewrite(&mut self, dot: Dot, mut sibling: Sibling) {
         let seen = self.siblings.values().map(|sibling| sibling.stamp).max().max(self.lww_stamp());
         self.remove_siblings(|_| true);
-        self.clock.insert(dot, sibling.stamp.wall);
+        self.clock.advance(dot, sibling.stamp.wall);
         sibling.stamp = Stamp::mint(Timestamp(0), seen);
         self.siblings.insert(dot, sibling);
     }

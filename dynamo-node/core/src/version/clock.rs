@@ -8,6 +8,8 @@ use super::{Actor, Dot};
 use crate::collections::small::SmallMap;
 use crate::time::Timestamp;
 
+const WAIT_MAX_MS: u64 = 60_000;
+
 /// The causal order of two clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
@@ -62,9 +64,12 @@ impl VectorClock {
         self.0.get(&actor).map_or(0, |entry| entry.counter)
     }
 
-    /// The time of an actor's last write, or zero.
-    pub(crate) fn time_of(&self, actor: Actor) -> Timestamp {
-        self.0.get(&actor).map_or_default(|entry| entry.at)
+    /// Like [`Self::insert`], but a late write keeps the time of the one that overtook it (rule P22). A time that is further
+    /// ahead than any request can wait came from a wrong clock.
+    pub(crate) fn advance(&mut self, dot: Dot, at: Timestamp) {
+        let last = self.0.get(&dot.actor).map_or_default(|entry| entry.at);
+        let is_plausible = last.0 <= at.0.saturating_add(WAIT_MAX_MS);
+        self.insert(dot, if is_plausible { at.max(last) } else { at });
     }
 
     /// Whether a write has been seen.

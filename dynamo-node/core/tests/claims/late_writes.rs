@@ -184,9 +184,24 @@ fn an_interrupted_put_does_not_reset_later_increments() {
     write(&mut fixture, a, &INCR);
     let Received(retries, _) = receive(&mut fixture, &set("100"));
     [b, c, d].into_iter().for_each(|other| fixture.split(a, other));
-    assert!(matches!(fixture.send(a, retries.request(1_000)), Err(Failure::OutcomeUnknown { .. })));
+    assert!(matches!(fixture.send(a, retries.request(4_900)), Err(Failure::OutcomeUnknown { .. })));
     write(&mut fixture, b, &INCR);
     fixture.heal();
     fixture.run_for(10_000);
     assert_eq!(fixture.get(c, KEY), ["101"]);
+}
+
+#[test]
+fn an_addition_that_waited_through_a_cut_does_not_undo_a_removal_in_a_linearizable_bucket() {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, true);
+    let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+    let received = receive(&mut fixture, &sadd("x"));
+    (1..=4).filter(|&other| other != a).for_each(|other| fixture.split(a, other));
+    fixture.run_for(1_500);
+    write(&mut fixture, b, &sadd("x"));
+    write(&mut fixture, b, &srem("x"));
+    fixture.heal();
+    fixture.run_for(1_500);
+    write(&mut fixture, a, &sadd("y"));
+    assert!(matches!(complete(&mut fixture, a, received), Err(Failure::Overtaken { .. })));
 }

@@ -3,8 +3,7 @@
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
 
-use super::queue::KeyQueue;
-use super::tenure::{Permit, Tenure};
+use super::tenure::{Permit, Tenure, handover_ms};
 use super::{Order, needs_tenure, rows_in};
 use crate::context::Context;
 use crate::coordinator::Coordinator;
@@ -161,10 +160,11 @@ impl Coordinator {
         }
     }
 
-    /// A put that has left a silent coordinator does not wait for it, once this node finds it silent too.
+    /// A put does not wait for a predecessor that this node finds silent.
     fn watch_predecessors(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row) {
-        let has_failed_over = self.order.keys.get(row).is_some_and(KeyQueue::has_failed_over);
-        if has_failed_over && let Some(tenure) = self.order.tenures.get(&view.partition_of(row)) {
+        let since = Instant(cx.now.monotonic.0.saturating_sub(handover_ms(view) * 1_000));
+        let is_urgent = self.order.keys.get(row).is_some_and(|key| key.has_urgent_put(since));
+        if is_urgent && let Some(tenure) = self.order.tenures.get(&view.partition_of(row)) {
             let awaited: Vec<NodeId> = tenure.awaited(cx, view).collect();
             awaited.into_iter().for_each(|node| self.silence.suspect(cx, view, node, row));
         }

@@ -283,7 +283,11 @@ impl Coordinator {
         let mut unordered = Vec::new();
         let mut blocked = Vec::new();
         for (row, key) in self.order.keys.iter_mut().filter(|(_, key)| key.needs_polling()) {
-            key.expire(cx, view);
+            key.expire(
+                cx,
+                view,
+                is_fenced(view, row) && self.order.contested.contains(&view.partition_of(row)),
+            );
             let is_overdue = |next: &Queued| {
                 next.kind == Kind::Put && now.since_ms(next.since) >= cx.config.retry_after_ms
             };

@@ -66,10 +66,12 @@ impl KeyQueue {
         self.running_puts > 0 || !self.outranked.is_empty()
     }
 
-    /// Whether a put waits that has given up on another coordinator.
-    pub(super) fn has_failed_over(&self) -> bool {
-        let has_failed_over = |queued: &Queued| matches!(&queued.write, Write::Put(_, request) if request.options.has_failed_over);
-        self.waiting.iter().any(has_failed_over)
+    /// Whether a put waits that has given up on another coordinator, or has waited since then.
+    pub(super) fn has_urgent_put(&self, since: Instant) -> bool {
+        self.waiting.iter().any(|queued| match &queued.write {
+            Write::Put(_, request) => request.options.has_failed_over || queued.since <= since,
+            Write::Update(_) => false,
+        })
     }
 
     /// Whether anything in it can time out.
@@ -89,8 +91,9 @@ impl KeyQueue {
         self.outranked.extract_if(.., |(id, _)| *id == put).count() > 0
     }
 
-    /// Revokes the turns of second rounds and script commits that have timed out.
-    pub(super) fn expire(&mut self, cx: &Context<'_>, view: View<'_>) {
+    /// Revokes the turns of second rounds and script commits that have timed out. `is_recalled`: another
+    /// coordinator waits, and under its epoch a second round can queue again.
+    pub(super) fn expire(&mut self, cx: &Context<'_>, view: View<'_>, is_recalled: bool) {
         // A script's read and commit take up to four round trips between sites.
         let waited_ms = |since| cx.now.monotonic.since_ms(since).saturating_sub(4 * cx.farthest_ms);
         let is_over = |since| waited_ms(since) >= cx.config.suspect_after_ms;
@@ -100,7 +103,9 @@ impl KeyQueue {
                 if view.members.incarnations.of(node).is_some_and(|(_, current)| current != op.incarnation));
             is_over(since) || ((is_slow || has_restarted) && waited_ms(since) >= handover_ms(view))
         };
-        self.outranked.retain(|&(_, kept)| !has_lapsed(kept));
+        let holds_up =
+            |since| is_recalled && waited_ms(since) >= handover_ms(view) + cx.config.reroute_after_ms / 3;
+        self.outranked.retain(|&(_, kept)| !has_lapsed(kept) && !holds_up(kept.since));
         // Consecutive reservations must not add up.
         let delays = self.waiting.iter().find(|queued| !matches!(queued.kind, Kind::Reserve(_)));
         self.reservation

@@ -197,7 +197,9 @@ impl<'a> Draft<'a> {
     fn late(&self, cx: &Context<'_>, waiter: &Waiter) -> Option<Late> {
         let mut late = waiter.late(cx, self.latest)?;
         // No tenure shows who has coordinated a linearizable key.
-        late.has_no_removals |= self.is_own && self.view.state().is_linearizable(self.row.bucket());
+        late.has_no_removals |= self.is_own
+            && self.view.state().is_linearizable(self.row.bucket())
+            && !self.view.members.schedule.was_cut_off_since(cx, waiter.arrival().instant());
         Some(late)
     }
 

@@ -72,7 +72,7 @@ impl Record {
             let Contents::Collection(collection, _) = &change.contents else { return Losses::default() };
             change.names = collection.iter().map(|(name, _)| name.clone()).collect();
         }
-        self.clock.insert(author.dot, author.wall);
+        self.clock.advance(author.dot, author.wall);
         let seen = self.reset_stamp().max(self.lww_stamp()).unwrap_or_default();
         // A conditional change is dated back, so that it cannot undo a concurrent put or delete (rule P17).
         let stamp = if author.dot.actor == Actor::CONSENSUS && change.before.is_some() {
