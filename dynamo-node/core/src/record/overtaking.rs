@@ -84,6 +84,7 @@ impl Record {
         let is_increment =
             |operation: &Operation| !operation.may_write() || matches!(operation, Operation::Increment(_));
         !update.operations.iter().all(is_increment)
+            || !self.has_value()
             || self.siblings.iter().any(|(&dot, base)| late.precedes_stamp(base.stamp, dot))
     }
 }

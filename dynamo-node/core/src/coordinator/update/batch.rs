@@ -7,7 +7,7 @@ use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::Written;
 use dynamo_types::wire::rpc::{Answer, Stamping};
-use dynamo_types::wire::update::{Contents, Update, Version};
+use dynamo_types::wire::update::{Contents, Operation, Update, Version};
 
 use super::poll::Findings;
 use super::waiter::{Evaluated, Task, Waiter};
@@ -106,8 +106,13 @@ impl<'a> Draft<'a> {
         update: &Update,
     ) -> Result<(Answer, bool), Failure> {
         let siblings = siblings_of(self.view, &self.record, self.earliest);
-        let update::Evaluation { mut updated, change } =
+        let update::Evaluation { mut updated, mut change } =
             update::evaluate(update, &siblings, waiter.environment(self.view, &self.row, self.latest))?;
+        // Deleting a missing key leaves a tombstone too, which stops a write that was delayed (rule P22).
+        let is_blind_delete = update.preconditions.is_empty() && update.operations == [Operation::Delete];
+        if is_blind_delete && self.view.state().is_linearizable(self.row.bucket()) {
+            change.get_or_insert_default().is_reset = true;
+        }
         let writes = change.is_some();
         if let Some(mut change) = change {
             if let Some(late) = self.late(cx, waiter)

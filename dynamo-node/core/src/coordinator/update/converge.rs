@@ -62,6 +62,7 @@ impl Converge {
             if waiter.is_convergent
                 && (waiter.settings, waiter.fence) == (settings, fence)
                 && batch.len() < BATCH_MAX
+                && waiter.may_pass(queue.front())
             {
                 batch.push(waiter);
             } else {
@@ -265,13 +266,24 @@ impl Converge {
                     update.may_converge() || (update.is_local && state.merges_across_sites(bucket));
                 !stays_local || is_pending || (is_decided && copies_value(update))
             };
-            for mut waiter in self.batch.extract_if(.., |waiter| waiter.update().is_some_and(needs_consensus))
-            {
-                waiter.is_convergent = false;
-                self.queue.push_back(waiter);
-            }
+            self.defer_to_consensus(needs_consensus);
         }
         self.write(cx, view, read, failure.or_else(|| self.lack_of_owners(view)))
+    }
+
+    /// Returns the matching requests to the front of the queue, with those that must not pass them.
+    fn defer_to_consensus(&mut self, needs_consensus: impl Fn(&Update) -> bool) {
+        let mut deferred = Vec::new();
+        let mut at = 0;
+        while let Some(waiter) = self.batch.get_mut(at) {
+            waiter.is_convergent = !waiter.update().is_some_and(&needs_consensus);
+            if waiter.is_convergent && waiter.may_pass(deferred.first()) {
+                at += 1;
+            } else {
+                deferred.push(self.batch.remove(at));
+            }
+        }
+        deferred.into_iter().rev().for_each(|waiter| self.queue.push_front(waiter));
     }
 
     fn write(

@@ -219,7 +219,11 @@ impl Proposer {
     fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>) -> State {
         let mut skipped = Vec::new();
         while let Some(waiter) = self.queue.pop_front_if(|_| self.batch.len() < BATCH_MAX) {
-            if waiter.is_convergent { skipped.push(waiter) } else { self.batch.push(waiter) }
+            if waiter.is_convergent || !waiter.may_pass(skipped.first()) {
+                skipped.push(waiter);
+            } else {
+                self.batch.push(waiter);
+            }
         }
         skipped.into_iter().rev().for_each(|waiter| self.queue.push_front(waiter));
         Waiter::sort_late_first(cx, &mut self.batch);

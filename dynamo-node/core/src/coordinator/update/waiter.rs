@@ -4,7 +4,7 @@ use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::RequestId;
 use dynamo_types::wire::client::Get;
 use dynamo_types::wire::conditional::RoundEvent;
-use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
+use dynamo_types::wire::rpc::{Answer, LATE_MS, Request, Stamping, Verb};
 use dynamo_types::wire::trace::Traced;
 use dynamo_types::wire::update::{Operation, Update};
 
@@ -204,6 +204,11 @@ impl Waiter {
 
     pub(super) fn takeover(&self, cx: &Context<'_>) -> Option<Timestamp> {
         Some(Timestamp(cx.cluster_time.0.saturating_sub(cx.now.monotonic.since_ms(self.forced_at?))))
+    }
+
+    /// Whether it may run before another request. That must not end up overtaken in its own queue (rule P22).
+    pub(super) fn may_pass(&self, other: Option<&Self>) -> bool {
+        other.is_none_or(|other| self.arrival().instant() <= other.arrival().instant().plus_ms(LATE_MS / 2))
     }
 
     /// Moves the late requests of a batch to its front, where they cannot undo the others.
