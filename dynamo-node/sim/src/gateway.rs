@@ -139,7 +139,7 @@ impl Sent {
 
 /// Whether the Redis gateway asks for a majority, because the reply to this operation must be exact.
 pub(crate) fn needs_majority(operation: &Operation) -> bool {
-    matches!(operation, Operation::Increment(_) | Operation::IncrementField(..) | Operation::Delete)
+    matches!(operation, Operation::Increment(_) | Operation::Delete)
 }
 
 /// The gateways of all nodes.

@@ -60,6 +60,8 @@ pub struct WriteEntry {
     pub request: RequestId,
     /// Whether independent coordinators gave it more than one dot.
     pub has_duplicates: bool,
+    /// Whether a retry of it was acknowledged while its key still had every request id since it began (rule P3).
+    pub is_pinned: bool,
     /// The most copies of its key that were lost together after it began.
     pub lost_copies: u8,
     /// Whether a member still had it after others were destroyed.

@@ -100,6 +100,13 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
             coverage.times("commit warned of a loss"),
             coverage.times("commit warned needlessly")
         )?;
+        writeln!(
+            out,
+            "outages of one node: {}, in which {} of {} updates through other nodes had an unknown outcome",
+            coverage.times("raced through an outage"),
+            coverage.times("update beside an outage had an unknown outcome"),
+            coverage.times("update sent beside an outage")
+        )?;
         writeln!(out, "{}", coverage.latencies)?;
         write!(out, "{}", coverage.pairs)?;
         if coverage.latencies.miss_objective() {

@@ -215,6 +215,7 @@ impl Workload {
                     test_key: job.test_key,
                     request: id,
                     has_duplicates: false,
+                    is_pinned: false,
                     lost_copies: 0,
                     has_survived: false,
                     deletes: *deletes,
@@ -286,6 +287,7 @@ impl Workload {
     fn attempt(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         let left_ms = operation.deadline_us.saturating_sub(world.now_us) / 1_000;
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
+        operation.request.options.is_resent = operation.maybe_done;
         let setup = &world.setup;
         let zone = if setup.has_local_quorums() { operation.site } else { setup.zone_of(client) };
         let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);
@@ -412,6 +414,10 @@ impl Workload {
                     let row = Row::new(test_key.bucket, test_key.key.clone());
                     let dots = world.observer.dots.get(&operation.request.id).cloned().unwrap_or_default();
                     let began_us = operation.deadline_us - operation.job.timeout_ms * 1_000;
+                    if let Some(write_entry) = self.history.writes.get_mut(write.0) {
+                        write_entry.is_pinned =
+                            operation.maybe_done && world.keeps_pins_since(&row, began_us);
+                    }
                     world.note_durable_write(&row, &dots, written.replicas);
                     world.acknowledged(operation.at, row, dots, owners, began_us);
                 }
@@ -435,7 +441,7 @@ impl Workload {
         for test_key in &mut self.history.test_keys {
             let row = Row::new(test_key.bucket, test_key.key.clone());
             test_key.was_truncated = world.is_truncated(&row);
-            test_key.dropped_request_ids = world.overflowed_rows.contains(&row);
+            test_key.dropped_request_ids = world.overflowed_rows.contains_key(&row);
         }
         for write_entry in &mut self.history.writes {
             let Some(test_key) = self.history.test_keys.get(write_entry.test_key) else { continue };

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::error::{Failure, Outcome};
+
 use super::Check;
 use crate::coverage::{Latencies, Tally};
 use crate::gateway::{Gateways, Kind, Sent, TIMEOUT_US, examples};
 use crate::gray::{ONSET_US, Profile};
 use crate::setup::LWW;
 use crate::world::World;
-use crate::world::exemptions::detection::{self, LATENCY_MAX_US, OBJECTIVE_US};
+use crate::world::exemptions::detection::{self, INTERRUPTED_MAX_US, LATENCY_MAX_US, OBJECTIVE_US};
 
 /// How often a node may go back to the impaired one: every 10 s of the longest fault, and after it.
 const RETURNS_MAX: usize = 3;
@@ -30,7 +32,7 @@ impl<'a> Observed<'a> {
     pub(crate) fn violations(&self) -> Vec<(Check, String)> {
         let found = [
             (Check::PlainLatency, self.too_slow(is_plain)),
-            (Check::UpdateLatency, self.too_slow(is_judged_update)),
+            (Check::UpdateLatency, self.too_slow(|sent| !is_plain(sent) && !is_interrupted(sent))),
             (Check::Deadline, self.late_write()),
             (Check::Flapping, (0..self.world.machines.len()).find_map(|machine| self.flapping(machine))),
         ];
@@ -131,6 +133,16 @@ fn is_plain(sent: &Sent) -> bool {
     sent.kind.is_plain()
 }
 
+/// Whether an update was answered in time, and no worse than a change of its coordinator allows.
+fn is_interrupted(sent: &Sent) -> bool {
+    let Some((took_us, result)) = &sent.result else { return false };
+    let is_allowed = match result {
+        Ok(_) | Err(Failure::Overtaken { .. }) => true,
+        Err(failure) => failure.outcome() == Outcome::Unknown,
+    };
+    detection::may_interrupt_update(sent.at_us) && *took_us <= INTERRUPTED_MAX_US && is_allowed
+}
+
 fn is_judged_update(sent: &Sent) -> bool {
-    !sent.kind.is_plain() && !detection::may_delay_update(sent.at_us)
+    !sent.kind.is_plain() && !detection::may_interrupt_update(sent.at_us)
 }

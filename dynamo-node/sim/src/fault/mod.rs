@@ -144,7 +144,6 @@ impl Schedule {
         let Some(Scheduled { for_us, what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("begins: {what:?} for {} ms", for_us / 1_000));
         world.had_faults = true;
-        world.first_fault_us.get_or_insert(world.now_us);
         self.active.extend((!matches!(what, Fault::BackUp(_))).then_some(number));
         match what {
             Fault::Gray(profile) => {

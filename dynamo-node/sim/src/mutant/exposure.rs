@@ -195,6 +195,10 @@ impl Mutant {
             | Self::PutsSkipQueue
             | Self::SkipsHandover
             | Self::FreesOutrankedTurn
+            | Self::IgnoresEpochs
+            | Self::IgnoresAge
+            | Self::FailsReroutedPuts
+            | Self::WithholdsUnknownOutcomes
             | Self::UnboundedQueue
             | Self::HidesSlowDisk
             | Self::IgnoresOutliers

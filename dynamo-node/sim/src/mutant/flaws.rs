@@ -32,6 +32,8 @@ impl Mutant {
             Self::PutsSkipQueue => flaws.puts_skip_queue = true,
             Self::SkipsHandover => flaws.skips_handover = true,
             Self::FreesOutrankedTurn => flaws.frees_outranked_turn = true,
+            Self::IgnoresEpochs => flaws.ignores_epochs = true,
+            Self::IgnoresAge => flaws.ignores_age = true,
             Self::IgnoresOutliers => flaws.ignores_outliers = true,
             Self::RestartsTimeouts => flaws.restarts_timeouts = true,
             Self::AdmitsAnySize => flaws.admits_any_size = true,

@@ -166,6 +166,14 @@ pub enum Mutant {
     SkipsHandover,
     /// P19: updates run between the two rounds of an outranked put.
     FreesOutrankedTurn,
+    /// P19: replicas accept any epoch.
+    IgnoresEpochs,
+    /// P22: a late write runs like any other.
+    IgnoresAge,
+    /// P19: a put that has left its first coordinator fails.
+    FailsReroutedPuts,
+    /// A gateway learns of an update's unknown outcome only at its deadline.
+    WithholdsUnknownOutcomes,
     /// All messages on a link share one queue, in which none expires, and nodes do not know its length.
     UnboundedQueue,
     /// A node does not tell its peers that its disk is slow.
@@ -256,6 +264,10 @@ impl Mutant {
         (Self::PutsSkipQueue, "puts-skip-queue", &[Check::OneOrder]),
         (Self::SkipsHandover, "skips-handover", &[Check::OneOrder]),
         (Self::FreesOutrankedTurn, "frees-outranked-turn", &[Check::OneOrder]),
+        (Self::IgnoresEpochs, "ignores-epochs", &[Check::OneOrder]),
+        (Self::IgnoresAge, "ignores-age", &[Check::Undone]),
+        (Self::FailsReroutedPuts, "fails-rerouted-puts", &[Check::Service]),
+        (Self::WithholdsUnknownOutcomes, "withholds-unknown-outcomes", &[Check::UpdateLatency]),
         (Self::UnboundedQueue, "unbounded-queue", &[Check::Recovery]),
         (Self::HidesSlowDisk, "hides-slow-disk", &[Check::Recovery]),
         (Self::IgnoresOutliers, "ignores-outliers", &[Check::PlainLatency, Check::UpdateLatency]),

@@ -70,8 +70,12 @@ impl Options {
         let has_sites = presets.sites || rng.chance(150);
         let mut options = if presets.need_faults() {
             Self::with_faults(seed, presets, rng)
-        } else if presets.failover {
-            Self::with_failover(seed)
+        } else if presets.failover || (is_open && (19..31).contains(&kind)) {
+            if has_sites {
+                Self::with_failover_in_sites(seed, rng.pick(&sites::LAYOUTS), rng.pick(&[500, 40_000]))
+            } else {
+                Self::with_failover(seed)
+            }
         } else if presets.races || (is_open && kind < 15) {
             if has_sites {
                 Self::with_races_in_sites(seed, rng.pick(&sites::LAYOUTS), rng.pick(&[500, 40_000]))

@@ -51,7 +51,7 @@ impl Presets {
             || self.replicas
             || self.disaster
             || promises > 1
-            || ((self.gray || self.failover) && self.sites)
+            || (self.gray && self.sites)
     }
 
     /// Whether they leave every draw open.

@@ -27,6 +27,15 @@ impl Options {
         options
     }
 
+    /// The same while one node of the first site is impaired at a time.
+    pub fn with_failover_in_sites(seed: u64, members: &[usize], latency_us: u64) -> Self {
+        let mut options = Self::with_failover(seed);
+        options.setup = options.setup.in_sites(members, &[]);
+        options.setup.quorum = Quorum::DEFAULT;
+        options.setup.wan = Some(Wan { latencies_us: [latency_us; 3], bytes_per_second: 125_000_000 });
+        options
+    }
+
     /// The first site writes twice as much as its links carry.
     pub fn with_burst_in_sites(seed: u64, members: &[usize]) -> Self {
         let mut options = Self::with_overload(seed, Some(Overload::Burst(2)));

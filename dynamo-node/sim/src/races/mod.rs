@@ -89,8 +89,8 @@ pub(crate) struct Clients {
     pub(crate) keys: Vec<RacedKey>,
     /// A machine that takes no new requests, because it is stopping or not ready yet.
     pub(crate) closed: Option<usize>,
-    /// The machine of the current outage. Its requests may fail.
-    pub(crate) impaired: Option<usize>,
+    /// The latest outage. Requests through its node may fail.
+    pub(crate) outage: Option<Outage>,
     /// The key that is being raced in each partition.
     current: BTreeMap<PartitionId, usize>,
     is_racing: bool,
@@ -274,10 +274,9 @@ impl Clients {
     fn record(&mut self, world: &mut World, key: usize, sending: &Sending, result: Result<Answer, Failure>) {
         let Some(RacedKey { row, entries, .. }) = self.keys.get_mut(key) else { return };
         let Some(entry) = entries.get_mut(sending.entry) else { return };
-        let is_healthy = serves(world, sending.machine) && self.impaired != Some(sending.machine);
-        if is_healthy
-            && let Some((check, what)) = service::judge(world, row, entry, &result, self.has_outages)
-        {
+        let is_healthy = serves(world, sending.machine)
+            && self.outage.is_none_or(|outage| outage.victim != sending.machine);
+        if is_healthy && let Some((check, what)) = service::judge(world, row, entry, &result, self.outage) {
             let node = sending.machine + 1;
             let what = format!("{} request {} through the healthy n{node} {what}", row.key(), sending.entry);
             world.pending_violations.push((check, what));

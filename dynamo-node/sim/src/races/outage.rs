@@ -38,6 +38,15 @@ impl Outage {
         Self { victim, for_us: rng.between(longest_ms * 500, longest_ms * 1_000), kind }
     }
 
+    /// Whether the node responds to no peer at all.
+    pub(super) fn is_total(self) -> bool {
+        match self.kind {
+            Kind::Crash(_) | Kind::Gray(Symptom::Pause) => true,
+            Kind::Gray(Symptom::Cut(links) | Symptom::Closed(links)) => links.peer.is_none(),
+            Kind::Gray(_) => false,
+        }
+    }
+
     pub(crate) fn begin(self, world: &mut World) {
         world.had_faults = true;
         world.trace.line(world.now_us, Some(self.victim), || format!("begins: {self}"));

@@ -1,6 +1,6 @@
 //! A raced request in its node's gateway, which retries it whether or not the client still waits.
 
-use dynamo_core::gateway::{Next, Retries};
+use dynamo_core::gateway::{Next, Retries, check_not_overtaken};
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
 use dynamo_core::time::LONG_PAUSE_MS;
@@ -107,7 +107,13 @@ impl Sending {
         Progress::Open
     }
 
-    pub(super) fn on_response(&mut self, world: &mut World, response: Response) -> Progress {
+    pub(super) fn on_response(&mut self, world: &mut World, mut response: Response) -> Progress {
+        if world
+            .mutant
+            .is_some_and(|mutant| !mutant.reaches_gateway(world, &self.retries.request(0), &mut response))
+        {
+            return Progress::Open;
+        }
         world.trace.line(world.now_us, None, || format!("{}: {:?}", self.name, response.result));
         self.call = None;
         let result = match self.retries.on_response(response, self.left_ms(world)) {
@@ -122,6 +128,10 @@ impl Sending {
             && let Verb::Put(put) = &mut request.verb
         {
             put.context = Some(got.context.clone());
+            let age_ms = self.retries.request(self.left_ms(world)).options.age_ms;
+            if let Err(failure) = check_not_overtaken(got, request.sent_ms, age_ms) {
+                return Progress::Done(Err(failure));
+            }
             self.retries = Retries::new(request);
             return self.wake(world);
         }

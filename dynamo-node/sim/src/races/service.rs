@@ -4,10 +4,11 @@ use dynamo_core::record::row::Row;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::wire::rpc::Answer;
 
+use super::Outage;
 use crate::check::Check;
 use crate::typed::{Command, Entry};
 use crate::world::World;
-use crate::world::exemptions::detection::UNKNOWN_WITHIN_US;
+use crate::world::exemptions::detection::INTERRUPTED_MAX_US;
 
 /// Describes what is wrong with a request that has just ended. Only an outage may fail an update.
 pub(super) fn judge(
@@ -15,9 +16,9 @@ pub(super) fn judge(
     row: &Row,
     entry: &Entry,
     result: &Result<Answer, Failure>,
-    has_outages: bool,
+    outage: Option<Outage>,
 ) -> Option<(Check, String)> {
-    let may_be_interrupted = has_outages && matches!(entry.command, Command::Update { .. });
+    let may_be_interrupted = outage.is_some() && matches!(entry.command, Command::Update { .. });
     world.coverage.add("update sent beside an outage", may_be_interrupted.into());
     let failure = result.as_ref().err()?;
     let took_us = world.now_us - entry.began_us;
@@ -34,7 +35,9 @@ pub(super) fn judge(
         }
         _ if may_be_interrupted && failure.outcome() == Outcome::Unknown => {
             world.coverage.count("update beside an outage had an unknown outcome");
-            (took_us > UNKNOWN_WITHIN_US).then_some((Check::UpdateLatency, what))
+            // A coordinator that is only slow can keep it queued before it is interrupted.
+            let waits = if outage.is_some_and(Outage::is_total) { 1 } else { 2 };
+            (took_us > waits * INTERRUPTED_MAX_US).then_some((Check::UpdateLatency, what))
         }
         _ => Some((Check::Service, what)),
     }

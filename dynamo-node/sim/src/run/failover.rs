@@ -10,12 +10,12 @@ const EDGE_US: u64 = 15_000;
 impl Run {
     /// Returns a line that describes the outage.
     pub(super) fn race_through_outage(&mut self) -> Result<String, Violation> {
-        let victim = self.target();
+        let victim = self.victim();
         let mut peers = self.world.members_in(0);
         peers.retain(|&peer| peer != victim);
         let peer = self.world.rng.pick(&peers);
         let outage = Outage::draw(victim, peer, &mut self.world.rng);
-        self.races.impaired = Some(victim);
+        self.races.outage = Some(outage);
         self.race_every(10_000, EDGE_US)?;
         let line = format!("at {} us, {outage}", self.world.now_us);
         outage.begin(&mut self.world);
@@ -38,6 +38,15 @@ impl Run {
         self.await_that("the races end", |run| Ok(run.races.is_idle()))?;
         self.world.coverage.count("raced through an outage");
         Ok(line)
+    }
+
+    /// An owner of a raced key in the clients' site, usually the first.
+    fn victim(&mut self) -> usize {
+        let world = &mut self.world;
+        let partition = world.rng.pick(&self.races.partitions());
+        let rank = world.rng.pick(&[0, 0, 0, 0, 1, 2]);
+        let owners = world.owners_in(0, world.current_state().ring.owners(partition));
+        owners.get(rank).and_then(|&owner| world.position_of(owner)).expect("three owners")
     }
 
     /// Begins races at random intervals of up to `gap_us`, for exactly `for_us`.

@@ -128,7 +128,7 @@ impl Run {
     }
 
     /// An owner of a raced key, usually the first.
-    pub(super) fn target(&mut self) -> usize {
+    fn target(&mut self) -> usize {
         let world = &mut self.world;
         let partition = world.rng.pick(&self.races.partitions());
         let rank = world.rng.pick(&[0, 0, 0, 0, 1, 2]);

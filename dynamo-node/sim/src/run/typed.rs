@@ -119,7 +119,6 @@ impl Run {
                 void_us: world.void_us(&key.row),
                 clock_jumped_us: world.skew().unbounded_from_us(),
                 skew_ms: world.skew().ms_at(world.skew().unbounded_from_us().saturating_sub(1)),
-                first_fault_us: world.first_fault_us.unwrap_or(u64::MAX),
             };
             self.violations.extend(check(key, &limits, &mut self.world.coverage));
         }

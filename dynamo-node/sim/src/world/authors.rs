@@ -3,21 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
-use dynamo_core::store::OpKind;
+use dynamo_core::record::{Motion, Record};
+use dynamo_core::store::{OpKind, Outcome};
 use dynamo_types::id::RequestId;
 
 use super::World;
 
-/// A put, a batch of updates or a decided proposal.
+/// A put, a batch of updates or a proposal.
 #[derive(Debug)]
 pub(crate) struct Authored {
     pub(crate) at_us: u64,
     pub(crate) machine: usize,
     /// The first request of a batch. `None` for a proposal.
     pub(crate) request: Option<RequestId>,
-    /// `u64::MAX` until a majority of the owners has it.
+    /// `u64::MAX` until a majority of the owners shows it.
     pub(crate) majority_us: u64,
     record: Arc<Record>,
 }
@@ -42,35 +42,48 @@ impl Authors {
     }
 }
 
+/// A write that a lane is about to store for its own node.
+pub(super) enum Authorship {
+    Request(RequestId),
+    Proposal(Arc<Record>),
+}
+
 impl World {
-    /// The request that the next operation of a lane coordinates.
-    pub(super) fn next_coordinated(&self, position: usize, lane: usize) -> Option<RequestId> {
-        match &self.machine(position).disk.next_op(lane)?.kind {
-            OpKind::Coordinate { write, .. } => Some(write.request),
-            OpKind::Update { batch, .. } => Some(batch.request),
+    pub(super) fn next_authorship(&self, position: usize, lane: usize) -> Option<Authorship> {
+        let machine = self.machine(position);
+        let op = machine.disk.next_op(lane).filter(|op| self.authors.0.contains_key(&op.row))?;
+        match &op.kind {
+            OpKind::Coordinate { write, .. } => Some(Authorship::Request(write.request)),
+            OpKind::Update { batch, .. } => Some(Authorship::Request(batch.request)),
+            OpKind::Vote { motion, .. } => match &**motion {
+                Motion::Accept(ballot, proposal) if ballot.node == machine.me.node => {
+                    Some(Authorship::Proposal(Arc::new(proposal.record.decode().ok()?)))
+                }
+                _ => None,
+            },
             _ => None,
         }
     }
 
-    /// Follows an operation on a row, which coordinated this request and left this record.
+    /// Follows every operation on a row.
     pub(super) fn note_author(
         &mut self,
         machine: usize,
         row: &Row,
-        request: Option<RequestId>,
-        record: Option<&Arc<Record>>,
+        authorship: Option<Authorship>,
+        outcome: Option<&Outcome>,
     ) {
         let Some(mut writes) = self.authors.0.get_mut(row).map(std::mem::take) else { return };
         let at_us = self.now_us;
-        let is_known = |dot| writes.iter().rev().any(|write| write.record.clock.contains(dot));
-        if let Some(record) = record
-            && (request.is_some() || !record.clock.iter().all(is_known))
-        {
+        let (request, record) = match (authorship, outcome) {
+            (Some(Authorship::Request(id)), Some(Outcome::Row(result))) => (Some(id), result.record.clone()),
+            (Some(Authorship::Proposal(record)), _) => (None, Some(record)),
+            _ => (None, None),
+        };
+        if let Some(record) = record {
             let is_takeover = writes.last().is_some_and(|last| last.machine != machine);
             self.coverage.add("raced key changed its coordinator", is_takeover.into());
-            // A majority has accepted a proposal before any replica shows it.
-            let majority_us = if request.is_some() { u64::MAX } else { at_us };
-            writes.push(Authored { at_us, machine, request, majority_us, record: Arc::clone(record) });
+            writes.push(Authored { at_us, machine, request, majority_us: u64::MAX, record });
         }
         let site = self.setup.site_of(machine);
         let owners: Vec<usize> = self.owners_of(row).filter(|&at| self.setup.site_of(at) == site).collect();

@@ -108,7 +108,7 @@ impl World {
         self.coverage.add("typed record written while N changed", is_resizing.into());
         // The laws do not cover truncated clocks, forgotten request ids, or dots that consensus has reused.
         let is_exempt =
-            is_truncated || self.overflowed_rows.contains(row) || (is_void && record.votes.is_some());
+            is_truncated || self.overflowed_rows.contains_key(row) || (is_void && record.votes.is_some());
         let samples = if is_exempt { None } else { states.front().zip(states.back()) };
         let broken = samples.and_then(|(oldest, newest)| {
             let law = broken_law(&record, newest, oldest)?;

@@ -114,7 +114,6 @@ impl World {
         machine.waiting.clear();
         let forgotten = machine.disk.stop(how, rng);
         self.stable_since_us = self.now_us;
-        self.first_fault_us.get_or_insert(self.now_us);
         self.note_stop(position);
         if forgotten > 0 {
             self.coverage.count("crash lost unsynced writes");

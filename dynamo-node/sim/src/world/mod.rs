@@ -144,13 +144,11 @@ pub struct World {
     typed_states: BTreeMap<Row, VecDeque<Arc<Record>>>,
     voiding: exemptions::consensus::Voiding,
     pub(crate) clock_errors: exemptions::clocks::ClockErrors,
-    /// When the first fault began.
-    pub(crate) first_fault_us: Option<u64>,
     warnings: warnings::Warnings,
     /// Rows whose clocks were ever truncated, and so do not fully reflect causality.
     pub truncated_rows: BTreeSet<Row>,
-    /// Rows that ever dropped a superseded request id.
-    pub overflowed_rows: BTreeSet<Row>,
+    /// When each row last dropped a superseded request id.
+    pub overflowed_rows: BTreeMap<Row, u64>,
     /// Pending hint deletions that are safe because the current owners have the data.
     rerouted: BTreeSet<(usize, Ticket)>,
     hold: Option<Hold>,
@@ -222,10 +220,9 @@ impl World {
             typed_states: BTreeMap::new(),
             voiding: exemptions::consensus::Voiding::default(),
             clock_errors: exemptions::clocks::ClockErrors::default(),
-            first_fault_us: None,
             warnings: warnings::Warnings::default(),
             truncated_rows: BTreeSet::new(),
-            overflowed_rows: BTreeSet::new(),
+            overflowed_rows: BTreeMap::new(),
             rerouted: BTreeSet::new(),
             hold: None,
             held: Vec::new(),

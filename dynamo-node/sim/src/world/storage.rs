@@ -92,7 +92,7 @@ impl World {
         let row = self.machine(position).disk.next_row(lane);
         let purged = self.machine(position).disk.before_purge(lane);
         let motion = self.machine(position).disk.before_vote(lane);
-        let coordinated = self.next_coordinated(position, lane);
+        let authorship = self.next_authorship(position, lane);
         self.before_sweep(position, lane);
         let typed = self.before_typed(position, lane);
         let wall = self.machine(position).now(self.now_us).wall;
@@ -124,11 +124,7 @@ impl World {
                         self.note_motion(position, row, &motion);
                     }
                     self.check_visible(position, row);
-                    let record = match &outcome {
-                        Some(Outcome::Row(result)) => result.record.as_ref(),
-                        _ => None,
-                    };
-                    self.note_author(position, row, coordinated, record);
+                    self.note_author(position, row, authorship, outcome.as_ref());
                     if let Some(pending) = typed {
                         let has_removed =
                             matches!(outcome, Some(Outcome::Row(WriteResult { removed: true, .. })));
@@ -145,7 +141,7 @@ impl World {
                 }
                 if let Some(Outcome::Row(write_result)) = &outcome {
                     if write_result.losses.superseded_overflow > 0 {
-                        self.overflowed_rows.extend(row.clone());
+                        self.overflowed_rows.extend(row.clone().map(|row| (row, self.now_us)));
                     }
                     if write_result.losses.truncated_entries > 0 {
                         self.truncated_rows.extend(row);

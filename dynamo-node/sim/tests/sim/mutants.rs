@@ -24,6 +24,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::HidesHigherStamp, 8),
     (Mutant::IgnoresAccepted, 39),
     (Mutant::IgnoresBallots, 2),
+    (Mutant::IgnoresEpochs, 2),
     (Mutant::IgnoresNewAddresses, 3),
     (Mutant::IgnoresPending, 2),
     (Mutant::KeepsEmptiedTtl, 1),

@@ -93,6 +93,7 @@ pub(super) fn search_with(
         let open = || requests.iter().copied().filter(|(position, _)| placed >> position & 1 == 0);
         let answered = open().filter(|(_, entry)| !matches!(entry.response, Response::Unknown));
         let (position, due) = answered.min_by_key(|(_, entry)| entry.ended_us)?;
+        let is_overtaken = |position: usize| overtakers.get(position).is_some_and(|bits| placed & bits != 0);
         for (position, entry) in open().filter(|(_, entry)| entry.began_us <= due.ended_us) {
             let call = Call {
                 entry,
@@ -100,10 +101,16 @@ pub(super) fn search_with(
                 skew_ms,
                 expected: expected(entry, entries),
             };
-            let is_overtaken = overtakers.get(position).is_some_and(|bits| placed & bits != 0);
+            let is_put = |entry: &Entry| matches!(entry.response, Response::Written);
+            // An overtaken put undoes nothing if the next put replaces it at once.
+            let replaced = open()
+                .filter(|&(at, late)| is_put(entry) && is_put(late) && is_overtaken(at))
+                .fold(0, |bits, (at, _)| bits | 1 << at);
             let mut states = state.after(call);
-            states.retain(|next| if *next == state { entry.is_acknowledged() } else { !is_overtaken });
-            let next = states.into_iter().map(|state| (placed | 1 << position, state));
+            states.retain(
+                |next| if *next == state { entry.is_acknowledged() } else { !is_overtaken(position) },
+            );
+            let next = states.into_iter().map(|state| (placed | replaced | 1 << position, state));
             orders.extend(next.filter(|order| visited.insert(order.clone())));
         }
         if furthest.as_ref().is_none_or(|(_, entry, _)| entry.ended_us < due.ended_us) {

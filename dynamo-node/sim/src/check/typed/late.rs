@@ -12,7 +12,8 @@ const LATE_US: u64 = 500_000;
 enum Effect<'a> {
     Reset,
     ChangeTtl,
-    Increment,
+    /// An increment or an append.
+    Extend,
     IncrementField(&'a Value),
     Add(&'a Value),
     Assign(&'a Value),
@@ -77,7 +78,7 @@ fn effect<'a>(operation: &'a Operation, output: Option<&'a Output>) -> Option<Ef
         | (Operation::RemoveMembers(_) | Operation::RemoveFields(_), Some(Output::Integer(0))) => {
             return None;
         }
-        (Operation::Increment(_), _) => Effect::Increment,
+        (Operation::Increment(_) | Operation::Append(_), _) => Effect::Extend,
         (Operation::IncrementField(name, _), _) => Effect::IncrementField(name),
         (Operation::AddMembers(names), _) => Effect::Add(names.first()?),
         (Operation::SetFields(fields), _) => Effect::Assign(&fields.first()?.0),

@@ -20,7 +20,10 @@ pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage)
     pairs.find_map(|((one, first), (other, second))| {
         // Consensus reads a majority of every site.
         let site = if first.may_be_local && second.may_be_local { second.site } else { first.site };
-        let is_excluded = !local_conditions::may_both_succeed(first, second, limits.first_fault_us)
+        let is_local = first.may_be_local || second.may_be_local;
+        let has_lost_copies = limits.losses.copies(first.began_us, first.ended_us.max(second.ended_us)) > 0;
+        let is_excluded = !(local_conditions::may_both_succeed(first, second)
+            || (is_local && has_lost_copies))
             || limits.precedes(first, &Entry { site, ..second.clone() });
         is_excluded.then(|| {
             (Check::Linearizable, second.ended_us, format!("requests {one} and {other} both got the lock"))

@@ -36,7 +36,6 @@ pub(crate) struct Limits {
     pub(crate) clock_jumped_us: u64,
     /// That bound until then.
     pub(crate) skew_ms: u64,
-    pub(crate) first_fault_us: u64,
     /// Whether rule P21 applied throughout. A single site resets a counter that is taken.
     pub(crate) always_had_sites: bool,
 }

@@ -1,7 +1,7 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Latency":
 //!
-//! > Beside one impaired node, 99.9% of requests take at most 300 ms, but updates can wait or fail for the five
-//! > seconds that its detection may take.
+//! > Beside one impaired node, 99.9% of requests take at most 300 ms, but an update can take a second, or have an
+//! > unknown outcome.
 
 use crate::gray::ONSET_US;
 
@@ -10,13 +10,13 @@ pub(crate) const OBJECTIVE_US: u64 = 300_000;
 /// No request may take longer, even if it is the one in a thousand.
 pub(crate) const LATENCY_MAX_US: u64 = 1_000_000;
 
-/// An update with an unknown outcome is answered within a second, and the time that its messages take.
-pub(crate) const UNKNOWN_WITHIN_US: u64 = 1_100_000;
+/// An interrupted update is answered within a second, and the time that its messages take.
+pub(crate) const INTERRUPTED_MAX_US: u64 = 1_100_000;
 
 const DETECTION_US: u64 = 5_000_000;
 
-/// Whether an update that began then may wait or fail. It began soon after the fault, or was running when that began.
-pub(crate) fn may_delay_update(began_us: u64) -> bool {
+/// Whether an update that began then may meet a change of its coordinator. It began soon after the fault, or was running when that began.
+pub(crate) fn may_interrupt_update(began_us: u64) -> bool {
     (ONSET_US - OBJECTIVE_US..ONSET_US + DETECTION_US).contains(&began_us)
 }
 

@@ -11,9 +11,10 @@ use crate::history::{TestKey, WriteEntry};
 use crate::world::World;
 
 /// Whether a superseded write may reappear. A duplicate of it can have a later timestamp under last-writer-wins (rule
-/// P5), or arrive after its request id was dropped (rule P3).
+/// P5), or arrive after its request id was dropped without a pin (rule P3).
 pub(crate) fn may_return(key: &TestKey, write: &WriteEntry) -> bool {
-    key.was_truncated || (write.has_duplicates && (!key.keeps_siblings || key.dropped_request_ids))
+    let is_remembered = !key.dropped_request_ids || (write.is_pinned && write.lost_copies == 0);
+    key.was_truncated || (write.has_duplicates && !(key.keeps_siblings && is_remembered))
 }
 
 impl World {
@@ -24,7 +25,12 @@ impl World {
 
     /// Whether a row has dropped clock entries or request ids.
     pub(crate) fn may_forget_replaced_writes(&self, row: &Row) -> bool {
-        self.is_truncated(row) || self.overflowed_rows.contains(row)
+        self.is_truncated(row) || self.overflowed_rows.contains_key(row)
+    }
+
+    /// Whether a retry that is stored now pins a put that began then.
+    pub(crate) fn keeps_pins_since(&self, row: &Row, began_us: u64) -> bool {
+        !self.setup.mixes_releases() && self.overflowed_rows.get(row).is_none_or(|&at_us| at_us < began_us)
     }
 
     /// When the network drops a message that has not arrived. Runs purge within seconds, so a slow put would often be

@@ -1,13 +1,11 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Local conditions":
 //!
-//! > Two local conditions can both succeed in different sites, while a node is stalled or partly cut off, or while
-//! > the setting changes.
+//! > Two local conditions can both succeed in different sites, or while the setting changes.
 
 use crate::typed::Entry;
 
 /// Whether two requests for one lock may both win, unless the later one must have seen the other.
-pub(crate) fn may_both_succeed(one: &Entry, other: &Entry, first_fault_us: u64) -> bool {
+pub(crate) fn may_both_succeed(one: &Entry, other: &Entry) -> bool {
     let is_switching = one.may_be_global || other.may_be_global;
-    let may_be_stalled = first_fault_us <= one.ended_us.max(other.ended_us);
-    (one.may_be_local || other.may_be_local) && (one.site != other.site || is_switching || may_be_stalled)
+    (one.may_be_local || other.may_be_local) && (one.site != other.site || is_switching)
 }

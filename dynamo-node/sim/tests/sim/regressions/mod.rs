@@ -3,6 +3,7 @@
 //! A script for a bug of the core runs twice, and must end badly with the fix switched off.
 
 mod checks;
+mod fencing;
 mod last_copies;
 mod last_step;
 mod leaving;
