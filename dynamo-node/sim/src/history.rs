@@ -50,6 +50,7 @@ pub enum WriteOutcome {
 }
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about a write")]
 pub struct WriteEntry {
     /// Only reads in this site must see it at once.
     pub site: usize,

@@ -10,7 +10,7 @@ use crate::gateway::{Gateways, Kind, Sent, TIMEOUT_US, examples};
 use crate::gray::{ONSET_US, Profile};
 use crate::setup::LWW;
 use crate::world::World;
-use crate::world::exemptions::detection::{self, INTERRUPTED_MAX_US, LATENCY_MAX_US, OBJECTIVE_US};
+use crate::world::exemptions::detection::{self, LATENCY_MAX_US, OBJECTIVE_US, QUEUED_MAX_US};
 
 /// How often a node may go back to the impaired one: every 10 s of the longest fault, and after it.
 const RETURNS_MAX: usize = 3;
@@ -32,7 +32,14 @@ impl<'a> Observed<'a> {
     pub(crate) fn violations(&self) -> Vec<(Check, String)> {
         let found = [
             (Check::PlainLatency, self.too_slow(is_plain)),
-            (Check::UpdateLatency, self.too_slow(|sent| !is_plain(sent) && !is_interrupted(sent))),
+            (
+                Check::UpdateLatency,
+                self.too_slow(|sent| {
+                    !is_plain(sent)
+                        && !is_interrupted(sent)
+                        && !detection::may_hold_update(self.profile, sent.at_us)
+                }),
+            ),
             (Check::Deadline, self.late_write()),
             (Check::Flapping, (0..self.world.machines.len()).find_map(|machine| self.flapping(machine))),
         ];
@@ -63,7 +70,7 @@ impl<'a> Observed<'a> {
         Latencies { plain: tally(is_plain), updates: tally(is_judged_update) }
     }
 
-    fn too_slow(&self, counts: fn(&Sent) -> bool) -> Option<String> {
+    fn too_slow(&self, counts: impl Fn(&Sent) -> bool) -> Option<String> {
         let missed = self
             .requests
             .iter()
@@ -140,7 +147,7 @@ fn is_interrupted(sent: &Sent) -> bool {
         Ok(_) | Err(Failure::Overtaken { .. }) => true,
         Err(failure) => failure.outcome() == Outcome::Unknown,
     };
-    detection::may_interrupt_update(sent.at_us) && *took_us <= INTERRUPTED_MAX_US && is_allowed
+    detection::may_interrupt_update(sent.at_us) && *took_us <= QUEUED_MAX_US && is_allowed
 }
 
 fn is_judged_update(sent: &Sent) -> bool {

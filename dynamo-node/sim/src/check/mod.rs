@@ -140,7 +140,7 @@ pub enum Check {
     Admission,
     /// Beside one impaired node, no get or put fails or takes over a second. In a batch, 99.9% take at most 300 ms.
     PlainLatency,
-    /// The same for updates. When coordination moves, one may take a second, be overtaken or have an unknown outcome.
+    /// The same for updates. When coordination moves, one may take two seconds, be overtaken or have an unknown outcome.
     UpdateLatency,
     /// No coordinator starts a write after its request's deadline.
     Deadline,

@@ -8,7 +8,7 @@ use super::Outage;
 use crate::check::Check;
 use crate::typed::{Command, Entry};
 use crate::world::World;
-use crate::world::exemptions::detection::INTERRUPTED_MAX_US;
+use crate::world::exemptions::detection::{INTERRUPTED_MAX_US, QUEUED_MAX_US};
 
 /// Describes what is wrong with a request that has just ended. Only an outage may fail an update.
 pub(super) fn judge(
@@ -35,9 +35,9 @@ pub(super) fn judge(
         }
         _ if may_be_interrupted && failure.outcome() == Outcome::Unknown => {
             world.coverage.count("update beside an outage had an unknown outcome");
-            // A coordinator that is only slow can keep it queued before it is interrupted.
-            let waits = if outage.is_some_and(Outage::is_total) { 1 } else { 2 };
-            (took_us > waits * INTERRUPTED_MAX_US).then_some((Check::UpdateLatency, what))
+            let max_us =
+                if outage.is_some_and(Outage::is_total) { INTERRUPTED_MAX_US } else { QUEUED_MAX_US };
+            (took_us > max_us).then_some((Check::UpdateLatency, what))
         }
         _ => Some((Check::Service, what)),
     }

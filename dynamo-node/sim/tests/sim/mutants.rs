@@ -24,7 +24,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::HidesHigherStamp, 8),
     (Mutant::IgnoresAccepted, 39),
     (Mutant::IgnoresBallots, 2),
-    (Mutant::IgnoresEpochs, 2),
+    (Mutant::IgnoresEpochs, 18),
     (Mutant::IgnoresNewAddresses, 3),
     (Mutant::IgnoresPending, 2),
     (Mutant::KeepsEmptiedTtl, 1),
@@ -50,6 +50,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::SyncedTooEarly, 1),
     (Mutant::TtlChangeIsAWrite, 3),
     (Mutant::UnknownSaidToBeRefused, 9),
+    (Mutant::WithholdsUnknownOutcomes, 1),
 ];
 
 /// Returns an error message if the mutant escapes, or if its runs also fail without it.

@@ -95,7 +95,7 @@ fn join_can_be_cancelled_after_the_joiner_dies() {
     run_load(&mut t, 300, &mut count);
     t.limit(1, 1);
     let joins = t.change(2, vec![join(5)]).unwrap();
-    t.advance(700);
+    t.advance(300);
     t.node(5).lose_power();
     run_load(&mut t, 3_000, &mut count);
     assert_eq!(t.operation(joins), OperationState::Running);

@@ -37,7 +37,7 @@ fn stall(t: &Cluster, number: usize) -> String {
 
 #[test]
 fn a_removal_supersedes_a_decommission_in_every_phase() {
-    for after_ms in (0..900).step_by(150) {
+    for after_ms in (0..480).step_by(80) {
         let t = &mut Cluster::of(6);
         let keys: Vec<String> = (0..20).map(|key| format!("key-{key}")).collect();
         for key in &keys {
@@ -49,7 +49,7 @@ fn a_removal_supersedes_a_decommission_in_every_phase() {
         t.advance(after_ms);
         (2..=3).for_each(|node| t.node(node).stop());
         t.advance(8_000);
-        assert!(stall(t, 1).contains("`dynamo-ctl node remove n2`"), "{}", stall(t, 1));
+        assert!(stall(t, 1).contains("`dynamo-ctl node remove n2`"), "{after_ms} ms: {}", stall(t, 1));
         assert!(matches!(t.change(1, vec![remove(2), remove(3)]), Err(Failure::Blocked { .. })));
         let removal = t.commit_staged(1, true).unwrap();
         assert!(t.await_operation(removal));

@@ -218,6 +218,8 @@ fn a_request_goes_on_as_soon_as_its_coordinator_has_reconnected() {
         let meets_objective = |t: &mut Cluster| {
             t.bucket = LWW;
             let [first, ..] = owners(t);
+            // A takeover would wait for the connections by itself.
+            t.node(first).put(KEY, "1");
             let began_ms = t.now_ms();
             t.node(first).reset_connections();
             request(&mut t.node(first));

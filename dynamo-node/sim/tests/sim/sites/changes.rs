@@ -109,8 +109,9 @@ fn a_rerouted_hint_stays_until_its_own_site_has_the_write() {
         t.node(first).put(KEY, "milk");
         t.hold(move |_, to, body| to <= 4 && is_replication(body));
         t.change(first, each(lost..=lost, |node| Change::Remove { node })).unwrap();
-        t.advance(3_000);
-        fallbacks.into_iter().any(|node| t.node(node).hints() > 0)
+        let until_ms = t.now_ms() + 3_000;
+        t.until(|t| t.now_ms() >= until_ms);
+        t.world.hint_lost.is_none() && fallbacks.into_iter().any(|node| t.node(node).hints() > 0)
     };
     for members in [&[4, 3][..], &[4, 3, 3]] {
         let results =
