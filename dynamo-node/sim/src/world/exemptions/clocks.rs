@@ -1,6 +1,7 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Clocks":
 //!
-//! > A value expires early or late by as much as the clocks are wrong.
+//! > A value expires early or late by as much as the clocks are wrong, and a delayed write can undo one that began that
+//! > much later.
 //!
 //! A value is also rightly purged before its time if every owner's clock was ahead (rule P9).
 

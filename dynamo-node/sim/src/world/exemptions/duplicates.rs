@@ -1,7 +1,7 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Duplicates":
 //!
-//! > A replaced or deleted value can return if a duplicate of its write arrives late, or if its vector clock was
-//! > truncated.
+//! > A replaced or deleted value can return if its vector clock was truncated, or if the key had 64 more writes before
+//! > the first retry of its put was stored.
 
 use dynamo_core::interface::message::Body;
 use dynamo_core::record::row::Row;

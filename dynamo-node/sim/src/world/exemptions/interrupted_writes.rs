@@ -1,6 +1,6 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Interrupted writes":
 //!
-//! > A write can be stored on its coordinator alone when that fails.
+//! > A write that only its coordinator had stored when another node took over is merged later, by its timestamp.
 
 use dynamo_types::id::RequestId;
 
