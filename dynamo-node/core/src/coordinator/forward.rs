@@ -159,6 +159,7 @@ impl Forward {
                 self.try_next(cx, view, op)
             }
             Event::Timer if now >= self.deadline => self.give_up(cx, view),
+            Event::Timer if self.has_only_failed_candidates(view) => self.give_up(cx, view),
             Event::Timer if self.needs_fallback(view) => self.give_up(cx, view),
             Event::Timer if self.has_prompter_candidate(view) => self.try_next(cx, view, op),
             Event::Timer if now < self.next_at || self.may_be_queued(cx, view) => self.check_soon(cx),
@@ -180,6 +181,13 @@ impl Forward {
         self.may_fail_over()
             && self.current.is_some_and(|node| !view.members.is_prompt(node))
             && self.candidates.iter().any(|&node| view.members.is_prompt(node))
+    }
+
+    /// Whether the last candidate is unresponsive, although an earlier one has answered and may do better on a retry.
+    fn has_only_failed_candidates(&self, view: View<'_>) -> bool {
+        self.candidates.is_empty()
+            && self.last_failure.is_some()
+            && self.current.is_some_and(|node| !view.members.is_responsive(node))
     }
 
     /// Whether all coordinators of a sloppy put are suspect. Its retry goes to a fallback, long before they are down.

@@ -107,7 +107,7 @@ impl RecentWrites {
         let slot = self.slot_of(row)?;
         match &request.verb {
             Verb::Put(_) if matches!(request.options.stamping, Stamping::Backdated(_)) => None,
-            Verb::Put(put) if is_blind(put) && slot.put > arrival.cutoff() => Some(replaced(view, row)),
+            Verb::Put(put) if is_blind(view, put) && slot.put > arrival.cutoff() => Some(replaced(view, row)),
             Verb::Update(update) if update.may_write() && slot.put.max(slot.update) > arrival.cutoff() => {
                 Some(Err(Failure::Overtaken { waited_ms: request.options.age_ms }))
             }
@@ -139,9 +139,12 @@ impl std::fmt::Debug for RecentWrites {
     }
 }
 
-/// Whether a put replaces anything, with its bucket's own quorum.
-pub(super) fn is_blind(put: &Put) -> bool {
-    put.context.is_none() && put.w.is_none() && put.strict.is_none() && put.durability.is_none()
+/// Whether a put replaces anything, with its bucket's own quorum. Under last-writer-wins, a context is no condition.
+pub(super) fn is_blind(view: View<'_>, put: &Put) -> bool {
+    (put.context.is_none() || view.state().is_convergent(put.bucket))
+        && put.w.is_none()
+        && put.strict.is_none()
+        && put.durability.is_none()
 }
 
 fn replaced(view: View<'_>, row: &Row) -> Result<Written, Failure> {

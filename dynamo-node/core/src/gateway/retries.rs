@@ -95,6 +95,8 @@ impl Retries {
                 self.is_relayed = true;
                 return Next::Again(0);
             }
+            // The later write may be a put that is still running. Once that has succeeded, so does this one.
+            Failure::Overtaken { .. } => matches!(self.request.verb, Verb::Put(_)) && self.pauses < 3,
             Failure::Busy { .. } if left_ms < FINISH_MS => false,
             // A write that may have begun should finish.
             Failure::Busy { cause, .. }

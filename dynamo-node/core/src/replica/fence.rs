@@ -58,7 +58,7 @@ impl Access {
         (self.epoch, self.coordinator)
     }
 
-    fn fenced(self, successor: Option<u64>) -> Body {
+    fn fenced(self, successor: Option<(u64, NodeId)>) -> Body {
         Body::Fenced(Fenced { op: self.op, token: self.token, successor })
     }
 }
@@ -165,6 +165,6 @@ impl Promises {
         }
         let promise = self.0.get(&view.state().partitions.of(access.token))?;
         let needed = promise.keys.get(&access.token).unwrap_or(&promise.floor);
-        (access.rank() < *needed).then(|| access.fenced(Some(needed.0.number)))
+        (access.rank() < *needed).then(|| access.fenced(Some((needed.0.number, needed.1))))
     }
 }

@@ -17,7 +17,7 @@ impl Order {
         self.tenures.entry(partition).or_insert_with(|| Tenure::new(partition))
     }
 
-    /// Whether this node leaves a row to other owners, because it was just fenced or its peers avoid it.
+    /// Whether this node leaves a row to other owners, because its peers avoid it, or one that it cannot reach has fenced it.
     pub(in crate::coordinator) fn yields(&self, cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
         view.members.responses.is_avoided
             || self
@@ -51,7 +51,7 @@ impl Order {
 
     pub(in crate::coordinator) fn on_fenced(&mut self, cx: &Context<'_>, view: View<'_>, fenced: Fenced) {
         if let Some(successor) = fenced.successor {
-            self.tenure_of(view.state().partitions.of(fenced.token)).on_fenced(cx, successor);
+            self.tenure_of(view.state().partitions.of(fenced.token)).on_fenced(cx, view, successor);
         }
     }
 }
@@ -110,7 +110,7 @@ impl Coordinator {
                     predecessors,
                 );
             }
-            Turn::Recall { number, .. } => self.order.tenure_of(partition).on_recall(from, number),
+            Turn::Recall { number, .. } => self.order.tenure_of(partition).on_recall(cx, from, number),
             Turn::Release { number, .. } => self.order.tenure_of(partition).on_release(view, from, number),
             Turn::Completed { row, put } => {
                 self.order.remember_completed(put);
@@ -131,9 +131,12 @@ impl Coordinator {
     /// Advances the takeovers of a partition. One that succeeds gives each key a turn, however many others are waiting.
     pub(super) fn hand_over(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
         let queues = rows_in(&self.order.keys, view, partition).filter(|(_, key)| !key.waiting.is_empty());
+        let oldest = queues.clone().filter_map(|(_, key)| Some(key.waiting.front()?.since)).min();
         let rows: Vec<Row> = queues.map(|(row, _)| row.clone()).collect();
-        let is_writing = self.is_writing(view, partition);
+        let is_running = self.is_writing(view, partition);
         let tenure = self.order.tenure_of(partition);
+        let is_writing =
+            is_running || oldest.is_some_and(|oldest| tenure.closes_at().is_some_and(|at| oldest <= at));
         if rows.is_empty() {
             tenure.stop_preparing();
         }

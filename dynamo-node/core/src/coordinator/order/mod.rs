@@ -31,7 +31,7 @@ use self::queue::{Kept, KeyQueue, Kind, Queued, Write};
 use self::tenure::{Permit, Tenure};
 use super::deadline::left_ms;
 use super::dispatch::Holds;
-use super::update::{Waiter, unavailable};
+use super::update::{Mandate, Waiter, unavailable};
 use super::{Coordinator, refuse};
 use crate::context::Context;
 use crate::interface::message::Epoch;
@@ -108,7 +108,7 @@ fn rows_in<'a, T>(
     rows: &'a BTreeMap<Row, T>,
     view: View<'_>,
     partition: PartitionId,
-) -> impl Iterator<Item = (&'a Row, &'a T)> {
+) -> impl Iterator<Item = (&'a Row, &'a T)> + Clone {
     let arc = view.arc(partition);
     rows.range(Row::first_at(arc.first)..).take_while(move |(row, _)| row.token() <= arc.last)
 }
@@ -137,7 +137,9 @@ impl Coordinator {
             return self.start_updates(cx, view, &row, [waiter].into(), None);
         }
         let permit = self.permit(cx, view, &row);
-        if permit.allows(kind) && (has_turn || (kind == Kind::Update && self.is_free(&row, kind))) {
+        if permit.allows(kind, cx.now.monotonic)
+            && (has_turn || (kind == Kind::Update && self.is_free(&row, kind)))
+        {
             self.start_updates(cx, view, &row, [waiter].into(), epoch_of(view, &row, permit.number()));
         } else {
             let deadline = waiter.deadline;
@@ -159,9 +161,11 @@ impl Coordinator {
             exact.into_iter().for_each(|waiter| waiter.fail(cx, view, row, &unavailable(view)));
         }
         for waiter in &mut waiters {
-            waiter.fence = fence;
-            waiter.forced_at = self.order.forced_at(view, row);
-            waiter.has_one_coordinator = self.order.is_held_since(view, row, waiter.arrival().cutoff());
+            waiter.mandate = Mandate {
+                fence,
+                forced_at: self.order.forced_at(view, row),
+                is_unbroken: self.order.is_held_since(view, row, waiter.arrival().cutoff()),
+            };
         }
         self.enqueue(cx, view, row.clone(), waiters);
     }
@@ -215,8 +219,11 @@ impl Coordinator {
     fn next_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row, permit: Permit) {
         let has_updates = self.updates.turn_of(row).is_some();
         let Some(key) = self.order.keys.get_mut(row) else { return };
-        let next =
-            key.waiting.iter().find(|next| permit.allows(next.kind)).map(|next| (next.kind, next.caller()));
+        let next = key
+            .waiting
+            .iter()
+            .find(|next| permit.allows(next.kind, next.since))
+            .map(|next| (next.kind, next.caller()));
         let is_linearizable = view.state().is_linearizable(row.bucket());
         let runs_as = |kind| if kind == Kind::Put && is_linearizable { Kind::Update } else { kind };
         let Some((kind, caller)) = next.filter(|&(kind, _)| key.admits(runs_as(kind), has_updates)) else {
@@ -227,7 +234,8 @@ impl Coordinator {
         }
         let batch = match permit {
             Permit::Puts(_) => key.take(|queued| queued.kind == kind),
-            _ => key.take_turn(kind),
+            Permit::QueuedBy(_, at) => key.take_turn(kind, at),
+            _ => key.take_turn(kind, Instant(u64::MAX)),
         };
         self.start_queued(cx, view, row, batch, epoch_of(view, row, permit.number()));
     }

@@ -73,7 +73,7 @@ impl Coordinator {
             }
         }
         let permit = self.permit(cx, view, &row);
-        if permit.allows(Kind::Put) && self.is_free(&row, Kind::Put) {
+        if permit.allows(Kind::Put, cx.now.monotonic) && self.is_free(&row, Kind::Put) {
             let fence = epoch_of(view, &row, permit.number());
             self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
         } else {
@@ -112,15 +112,16 @@ impl Coordinator {
         );
         let Some(key) = key else { return };
         key.running_puts = key.running_puts.saturating_sub(1);
+        // No second round follows a duplicate of a put that has completed.
+        let is_duplicate = |is_first_round| is_first_round && order.completed.contains(&id);
         match ending {
-            // No second round follows a duplicate of a put that has completed.
             Ending::Outranked { caller, is_first_round }
-                if !(is_first_round && order.completed.contains(&id))
-                    && !flaw!(cx.config, frees_outranked_turn) =>
+                if !is_duplicate(is_first_round) && !flaw!(cx.config, frees_outranked_turn) =>
             {
                 key.outranked.push((id, Kept { since: cx.now.monotonic, caller }));
             }
             Ending::Outranked { .. } | Ending::Failed => {}
+            Ending::Overtaken => _ = key.complete(id),
             Ending::Written => {
                 key.complete(id);
                 order.remember_completed(id);

@@ -112,10 +112,11 @@ impl KeyQueue {
             .take_if(|(_, kept)| has_lapsed(*kept) || delays.is_some_and(|next| is_over(next.since)));
     }
 
-    /// Removes and returns the requests of a kind, unless they would overtake another by too much (rule P22).
-    pub(super) fn take_turn(&mut self, kind: Kind) -> VecDeque<Queued> {
+    /// Removes and returns the requests of a kind, unless they would overtake another by too much (rule P22). A successor
+    /// has had one since `recalled`.
+    pub(super) fn take_turn(&mut self, kind: Kind, recalled: Instant) -> VecDeque<Queued> {
         let passed = self.waiting.iter().find(|queued| queued.kind != kind);
-        let until = passed.map_or(Instant(u64::MAX), |passed| passed.since.plus_ms(LATE_MS / 2));
+        let until = passed.map_or(recalled, |passed| passed.since.min(recalled)).plus_ms(LATE_MS / 2);
         self.take(|queued| queued.kind == kind && queued.since <= until)
     }
 

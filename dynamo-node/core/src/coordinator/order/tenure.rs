@@ -29,13 +29,15 @@ pub(super) struct Tenure {
     predecessors: BTreeSet<NodeId>,
     /// The nodes that wait for this one to finish, with the numbers of their epochs.
     successors: BTreeMap<NodeId, u64>,
+    /// When the first of them asked.
+    recalled: Instant,
     /// The highest number seen.
     highest: u64,
     /// When the last takeover ended. No other node has coordinated since.
     pub(super) since: Instant,
     /// Whether that takeover left a predecessor behind, which may hold a write that it never replicated.
     pub(super) is_forced: bool,
-    /// Until then, this node leaves its clients' writes to others. It may be unable to reach the node that fenced it.
+    /// Until then, this node leaves its clients' writes to others. It cannot reach the node that fenced it, so the two would take no turns.
     pub(super) yields_until: Instant,
 }
 
@@ -64,6 +66,8 @@ pub(super) enum Permit {
     /// A predecessor seems to have failed. Updates wait until that is certain, since they are likelier to fence one of its own.
     Puts(u64),
     All(u64),
+    /// A successor waits for the requests that had queued by this time.
+    QueuedBy(u64, Instant),
     /// The writes need no tenure.
     Free,
 }
@@ -71,14 +75,16 @@ pub(super) enum Permit {
 impl Permit {
     pub(super) fn number(self) -> Option<u64> {
         match self {
-            Self::Puts(number) | Self::All(number) => Some(number),
+            Self::Puts(number) | Self::All(number) | Self::QueuedBy(number, _) => Some(number),
             Self::Nothing | Self::Free => None,
         }
     }
 
-    pub(super) fn allows(self, kind: Kind) -> bool {
+    /// Whether a request that has queued since then may start.
+    pub(super) fn allows(self, kind: Kind, since: Instant) -> bool {
         match self {
             Self::Nothing => false,
+            Self::QueuedBy(_, at) => since <= at,
             Self::Puts(_) => kind == Kind::Put,
             Self::All(_) | Self::Free => true,
         }
@@ -92,6 +98,7 @@ impl Tenure {
             stage: Stage::Idle,
             predecessors: BTreeSet::new(),
             successors: BTreeMap::new(),
+            recalled: Instant::default(),
             highest: 0,
             since: Instant(u64::MAX),
             is_forced: false,
@@ -113,9 +120,8 @@ impl Tenure {
         promised: u64,
     ) -> Permit {
         match self.stage {
-            Stage::Held(number)
-                if number >= promised && self.is_settled() && self.awaited(cx, view).next().is_none() =>
-            {
+            Stage::Held(number) if let Some(at) = self.closes_at() => Permit::QueuedBy(number, at),
+            Stage::Held(number) if number >= promised && self.awaited(cx, view).next().is_none() => {
                 Permit::All(number)
             }
             Stage::Recalling(takeover)
@@ -126,6 +132,11 @@ impl Tenure {
             }
             _ => Permit::Nothing,
         }
+    }
+
+    /// Set while a successor waits. The requests that had queued by then still run, or its newer ones would overtake them.
+    pub(super) fn closes_at(&self) -> Option<Instant> {
+        (matches!(self.stage, Stage::Held(_)) && !self.successors.is_empty()).then_some(self.recalled)
     }
 
     /// The number of the epoch under which running writes may continue.
@@ -182,15 +193,20 @@ impl Tenure {
     }
 
     /// A replica has rejected a write for an epoch with this number.
-    pub(super) fn on_fenced(&mut self, cx: &Context<'_>, successor: u64) {
+    pub(super) fn on_fenced(&mut self, cx: &Context<'_>, view: View<'_>, (successor, node): (u64, NodeId)) {
         self.highest = self.highest.max(successor);
         if self.number().is_some_and(|number| number <= successor) {
             self.stage = Stage::Idle;
-            self.yields_until = cx.now.monotonic.plus_ms(cx.config.suspect_after_ms);
+            if !view.members.is_prompt(node) {
+                self.yields_until = cx.now.monotonic.plus_ms(cx.config.suspect_after_ms);
+            }
         }
     }
 
-    pub(super) fn on_recall(&mut self, node: NodeId, number: u64) {
+    pub(super) fn on_recall(&mut self, cx: &Context<'_>, node: NodeId, number: u64) {
+        if self.successors.is_empty() {
+            self.recalled = cx.now.monotonic;
+        }
         self.highest = self.highest.max(number);
         let latest = self.successors.entry(node).or_default();
         *latest = number.max(*latest);

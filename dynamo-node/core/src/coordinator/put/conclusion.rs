@@ -64,14 +64,12 @@ impl Put {
         self.log.failed(cx.now, from, &reason);
         self.spread.discount(from);
         if is_replaced || !self.spread.may_reach_majority() {
-            self.fail_unknown(cx, view);
+            self.fail(cx, view, self.unknown());
         }
     }
 
-    fn fail_unknown(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let failure =
-            Failure::OutcomeUnknown { needed: self.spread.needed(), reached: self.spread.reached() };
-        self.fail(cx, view, failure);
+    fn unknown(&self) -> Failure {
+        Failure::OutcomeUnknown { needed: self.spread.needed(), reached: self.spread.reached() }
     }
 
     pub(super) fn fail(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: Failure) {
@@ -113,8 +111,9 @@ impl Put {
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())), ending);
                 }
                 Some(SecondRound::Never(_)) if self.may_lose() => self.answer(cx, view),
-                Some(SecondRound::Never(Some(failure))) => self.fail(cx, view, failure),
-                Some(SecondRound::Never(None)) => self.fail_unknown(cx, view),
+                Some(SecondRound::Never(failure)) => {
+                    self.respond(cx, view, Err(failure.unwrap_or_else(|| self.unknown())), Ending::Overtaken);
+                }
                 Some(SecondRound::Here(write)) => {
                     self.round = Round::Outranked(write);
                     return Step::Restart;
@@ -123,7 +122,7 @@ impl Put {
         } else if is_over
             || (self.doubts_at().is_some_and(|at| cx.now.monotonic >= at) && self.spread.is_stalled(view))
         {
-            self.fail_unknown(cx, view);
+            self.fail(cx, view, self.unknown());
         }
         let is_covered = self.spread.uncovered().next().is_none();
         if !self.response.is_due() && is_covered {

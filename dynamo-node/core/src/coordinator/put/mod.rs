@@ -114,7 +114,7 @@ impl Put {
         if !matches!(identity.stamping, Stamping::Backdated(_)) {
             bounds.arrived = Some(identity.arrival.wall(cx, cx.cluster_time));
             bounds.late = identity.arrival.late(cx, cx.cluster_time);
-            put.blind = (put.fence.is_some() && is_blind(request)).then_some(identity.arrival);
+            put.blind = (put.fence.is_some() && is_blind(view, request)).then_some(identity.arrival);
         }
         put.round = FirstRound::of(cx, identity, &write, bounds.late).map_or(Round::Only, Round::First);
         put.stamping = identity.stamping;

@@ -98,5 +98,7 @@ pub(in crate::coordinator) enum Ending {
         caller: Caller,
         is_first_round: bool,
     },
+    /// No further round can succeed (rule P22).
+    Overtaken,
     Failed,
 }

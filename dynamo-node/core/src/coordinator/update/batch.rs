@@ -121,7 +121,7 @@ impl<'a> Draft<'a> {
                 return Err(late.failure());
             }
             let author = self.author(cx, waiter);
-            if waiter.fence.is_some() && !change.is_reset {
+            if waiter.mandate.fence.is_some() && !change.is_reset {
                 self.record.confirm_put(author);
             }
             let is_take = author.has_sites

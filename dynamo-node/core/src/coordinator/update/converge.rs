@@ -60,7 +60,7 @@ impl Converge {
         let mut queue = VecDeque::new();
         for waiter in waiters {
             if waiter.is_convergent
-                && (waiter.settings, waiter.fence) == (settings, fence)
+                && (waiter.settings, waiter.mandate.fence) == (settings, fence)
                 && batch.len() < BATCH_MAX
                 && waiter.may_pass(queue.front())
             {

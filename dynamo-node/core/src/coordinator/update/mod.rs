@@ -45,7 +45,7 @@ use crate::view::View;
 pub(super) use converge::Converge;
 pub(super) use delegate::Delegate;
 pub(super) use proposer::Proposer;
-pub(super) use waiter::{Waiter, copies_value};
+pub(super) use waiter::{Mandate, Waiter, copies_value};
 
 /// The maximum requests in one round.
 const BATCH_MAX: usize = 128;
@@ -219,12 +219,12 @@ impl Coordinator {
 
     /// The oldest request decides which kind has the turn.
     fn begin_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiters: VecDeque<Waiter>) {
-        let Some(&Waiter { is_convergent, settings, fence, .. }) = waiters.front() else { return };
+        let Some(&Waiter { is_convergent, settings, mandate, .. }) = waiters.front() else { return };
         let op = cx.ids.operation();
         self.updates.turns.insert(row.clone(), op);
         self.updates.waiting += waiters.len();
         let operation = if is_convergent {
-            Operation::Converge(Box::new(Converge::new(row, settings, fence, waiters)))
+            Operation::Converge(Box::new(Converge::new(row, settings, mandate.fence, waiters)))
         } else {
             Operation::Propose(Box::new(Proposer::new(op, row, waiters)))
         };

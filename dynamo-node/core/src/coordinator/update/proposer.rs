@@ -256,7 +256,7 @@ impl Proposer {
         self.serial += 1;
         let Self { op, serial, purge_epoch, basis: (epoch, _), .. } = *self;
         // A request that has written under an earlier epoch may have been missed, however high the others' are.
-        let fence = self.batch.iter().filter_map(|waiter| waiter.fence).min();
+        let fence = self.batch.iter().filter_map(|waiter| waiter.mandate.fence).min();
         let request = VoteRequest {
             op,
             serial,

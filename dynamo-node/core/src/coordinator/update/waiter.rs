@@ -40,6 +40,16 @@ pub(super) struct Evaluated {
     pub(super) writes: bool,
 }
 
+/// Under which tenure a request runs (rule P19).
+#[derive(Debug, Clone, Copy, Default)]
+pub(in crate::coordinator) struct Mandate {
+    pub(in crate::coordinator) fence: Option<Epoch>,
+    /// When this node took the key from a coordinator that had failed.
+    pub(in crate::coordinator) forced_at: Option<Instant>,
+    /// Whether this node has coordinated all writes that could have overtaken the request.
+    pub(in crate::coordinator) is_unbroken: bool,
+}
+
 /// A request that waits for a decision.
 #[derive(Debug)]
 pub(in crate::coordinator) struct Waiter {
@@ -47,12 +57,8 @@ pub(in crate::coordinator) struct Waiter {
     pub(super) identity: RequestIdentity,
     pub(super) task: Task,
     pub(in crate::coordinator) settings: Settings,
-    /// The epoch under which it got its turn.
-    pub(in crate::coordinator) fence: Option<Epoch>,
-    /// When this node took the key from a coordinator that had failed.
-    pub(in crate::coordinator) forced_at: Option<Instant>,
-    /// Whether this node has coordinated all writes that could have overtaken it.
-    pub(in crate::coordinator) has_one_coordinator: bool,
+    /// Set when it gets its turn.
+    pub(in crate::coordinator) mandate: Mandate,
     pub(in crate::coordinator) deadline: Instant,
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
@@ -132,9 +138,7 @@ impl Waiter {
             identity,
             task,
             settings,
-            fence: None,
-            forced_at: None,
-            has_one_coordinator: false,
+            mandate: Mandate::default(),
             deadline,
             attempts,
             is_convergent: quorums.is_some(),
@@ -187,7 +191,7 @@ impl Waiter {
     pub(super) fn late(&self, cx: &Context<'_>, now: Timestamp) -> Option<Late> {
         let mut late = self.arrival().late(cx, now)?;
         // A later removal by this node would have kept the request from its turn.
-        late.has_no_removals = self.has_one_coordinator;
+        late.has_no_removals = self.mandate.is_unbroken;
         Some(late)
     }
 
@@ -203,7 +207,7 @@ impl Waiter {
     }
 
     pub(super) fn takeover(&self, cx: &Context<'_>) -> Option<Timestamp> {
-        Some(Timestamp(cx.cluster_time.0.saturating_sub(cx.now.monotonic.since_ms(self.forced_at?))))
+        Some(Timestamp(cx.cluster_time.0.saturating_sub(cx.now.monotonic.since_ms(self.mandate.forced_at?))))
     }
 
     /// Whether it may run before another request. That must not end up overtaken in its own queue (rule P22).

@@ -70,6 +70,7 @@ pub struct Fenced {
     pub op: OpId,
     /// The token of the key.
     pub token: Token,
-    /// The number of the epoch that has replaced it. `None`: only its era has ended, because the replica has restarted.
-    pub successor: Option<u64>,
+    /// The number and coordinator of the epoch that has replaced it. `None`: only its era has ended, because the replica
+    /// has restarted.
+    pub successor: Option<(u64, NodeId)>,
 }
