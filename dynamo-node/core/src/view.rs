@@ -11,14 +11,15 @@ use crate::interface::message::ReadValidity;
 use crate::metadata::consensus::Base;
 use crate::metadata::{ClusterMetadata, ClusterState};
 use crate::peers::Members;
+use crate::record::Record;
 use crate::record::row::Row;
 use crate::ring::Nodes;
 use crate::ring::phase::Placed;
 use crate::ring::preference::PreferenceList;
 use crate::store::{OpKind, Raise, RowOp, TokenRange};
 use crate::time::Timestamp;
-use crate::version::Dot;
 use crate::version::directory::ActorDirectory;
+use crate::version::{Actor, Dot};
 
 /// A module's read-only view of the cluster. It exists only while this node is a member.
 #[derive(Clone, Copy)]
@@ -58,6 +59,12 @@ impl<'a> View<'a> {
     pub(crate) fn local_members(&self) -> impl Iterator<Item = NodeId> + use<'a> {
         let members = self.members;
         self.state().members.keys().copied().filter(move |&node| !members.is_remote(node))
+    }
+
+    /// Whether nodes of this site have coordinated all of a record's siblings.
+    pub(crate) fn is_from_own_site(&self, record: &Record) -> bool {
+        let is_local = |dot: &Dot| self.local_members().any(|node| Actor::tag_of(node) == dot.actor.tag());
+        !self.members.has_remote() || record.siblings.keys().all(is_local)
     }
 
     /// The nodes to contact for a row, with the quorums of this node's site.

@@ -27,6 +27,7 @@ pub(super) enum Event {
         fallback_for: Option<NodeId>,
         durability: Durability,
         outranked_by: Option<Stamp>,
+        is_replaced: bool,
     },
     Version {
         from: NodeId,
@@ -90,8 +91,8 @@ impl Event {
     /// The event in a peer's response, and its operation.
     pub(super) fn of(from: NodeId, body: Body) -> Option<(OpId, Self)> {
         Some(match body {
-            Body::Stored { op, fallback_for, durability, outranked_by, .. } => {
-                (op, Self::Stored { from, fallback_for, durability, outranked_by })
+            Body::Stored { op, fallback_for, durability, outranked_by, is_replaced, .. } => {
+                (op, Self::Stored { from, fallback_for, durability, outranked_by, is_replaced })
             }
             Body::NotStored { op, reason } => (op, Self::NotStored { from, reason }),
             Body::Version((op, known)) => (op, Self::Version { from, known }),

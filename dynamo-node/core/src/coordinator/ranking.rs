@@ -90,6 +90,10 @@ impl FirstRound {
         })
     }
 
+    pub(super) fn is_resent(&self) -> bool {
+        self.identity.is_resent
+    }
+
     /// Records a higher stamp that a replica reported.
     pub(super) fn note(&mut self, outranked_by: Option<Stamp>) {
         self.outranked_by = self.outranked_by.max(outranked_by);

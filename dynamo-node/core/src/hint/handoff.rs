@@ -258,6 +258,7 @@ impl Handoff {
                 refills: false,
                 purge_epoch,
                 fence: None,
+                resent: None,
             };
             for Target { node, fallback_for } in targets {
                 self.targets.insert(node);

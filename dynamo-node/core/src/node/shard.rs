@@ -217,10 +217,12 @@ impl ShardScope<'_> {
     fn applied(&mut self, ticket: Ticket, outcome: Outcome) {
         // The acknowledgement reports it after the sync.
         if let Outcome::Row(write_result) = &outcome
-            && let Some(Pending::Replica(ReplicaStep::Store { outranked_by, .. })) =
+            && let Some(Pending::Replica(ReplicaStep::Store { outranked_by, replaced, .. })) =
                 self.shard.pending.get_mut(ticket)
         {
             *outranked_by = write_result.outranked_by;
+            let record = write_result.record.as_ref();
+            replaced.take_if(|put| record.is_none_or(|record| !record.superseded.contains(*put)));
         }
         let is_read = matches!(outcome, Outcome::Query(_));
         // A write stays pending until it is synced, and reports its duration then.

@@ -2,7 +2,7 @@
 
 use dynamo_types::map::ConflictPolicy;
 
-use super::{Author, Content, Record, Sibling};
+use super::{Content, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::superseded::PLACEHOLDER_ID;
 use crate::version::{Actor, Dot, Stamp};
@@ -58,11 +58,10 @@ impl Record {
     }
 
     /// Marks the put that an update builds on as complete. If its sender failed over, another round would apply it twice.
-    /// The update must have read a majority, which shows that nothing outranks the put. Other sites cannot tell.
-    pub(crate) fn confirm_put(&mut self, author: Author) {
+    /// The update must have read a majority of the put's site, which shows that nothing outranks the put.
+    pub(crate) fn confirm_put(&mut self) {
         let Some((dot, put)) = self.siblings.iter().next() else { return };
-        let is_local = !author.has_sites || dot.actor.tag() == author.dot.actor.tag();
-        if self.active_typed().is_none() && put.is_under_lww() && dot.actor != Actor::CONSENSUS && is_local {
+        if self.active_typed().is_none() && put.is_under_lww() && dot.actor != Actor::CONSENSUS {
             self.superseded.insert(put.request, self.superseded.next_generation());
             self.superseded.bound();
         }

@@ -22,7 +22,8 @@ use crate::view::View;
 
 /// Stores a replicated record, as an owner or as a hint.
 pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: Replicate) {
-    let Replicate { op, row, epoch, record, fallback_for, durability, purge_epoch, fence, .. } = request;
+    let Replicate { op, row, epoch, record, fallback_for, durability, purge_epoch, fence, resent, .. } =
+        request;
     cx.charge_received(op, record.value_bytes());
     let placed = view.placed(&row);
     // A sender with a newer placement knows better whether this node is still an owner.
@@ -53,6 +54,7 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
         row: row.clone(),
         fallback_for,
         outranked_by: None,
+        replaced: resent,
         fence,
     });
     cx.update_row(view.row_op(row, durability, kind), pending);
@@ -71,6 +73,7 @@ pub(crate) fn store_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, 
         row: row.clone(),
         fallback_for: None,
         outranked_by: None,
+        replaced: None,
         fence,
     });
     cx.update_row(view.row_op(row, durability, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
@@ -189,7 +192,7 @@ pub(crate) fn synced(
     durability: Durability,
     disk_us: u32,
 ) {
-    if let &ReplicaStep::Store { to, op, ref row, fallback_for, outranked_by, .. } = step {
+    if let &ReplicaStep::Store { to, op, ref row, fallback_for, outranked_by, replaced, .. } = step {
         // It is measured here because a store need not report an uneventful merge as applied.
         if view.members.is_remote(to) {
             let partition = view.partition_of(row);
@@ -200,7 +203,17 @@ pub(crate) fn synced(
                 after_us: disk_us.into(),
             });
         }
-        cx.send(to, Body::Stored { op, fallback_for, durability, outranked_by, disk_us });
+        cx.send(
+            to,
+            Body::Stored {
+                op,
+                fallback_for,
+                durability,
+                outranked_by,
+                disk_us,
+                is_replaced: replaced.is_some(),
+            },
+        );
     }
 }
 

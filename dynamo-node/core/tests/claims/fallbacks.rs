@@ -44,6 +44,7 @@ fn an_owner_and_its_fallback_count_once() {
     fixture.heal();
     let body = Body::Stored {
         disk_us: 0,
+        is_replaced: false,
         op: asked.unwrap(),
         fallback_for: None,
         durability: Durability::Synced,

@@ -191,3 +191,18 @@ fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
     assert!(matches!(fixture.send(c, request), Ok(Answer::Written(_))));
     assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(102)));
 }
+
+#[test]
+fn a_coordinator_that_has_missed_a_deleted_put_does_not_bring_it_back() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let put = Verb::Put(fixture.put_of(KEY, Some("token"), &RequestOptions::default()));
+    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    fixture.lose(a, b);
+    fixture.send(a, request.clone()).unwrap();
+    assert_eq!(exact(&mut fixture, a, Operation::Delete), Ok(Output::Flag(true)));
+    fixture.stop(a);
+    request.options.is_resent = true;
+    assert!(matches!(fixture.send(b, request), Ok(Answer::Written(_))));
+    assert_eq!(exact(&mut fixture, c, Operation::Delete), Ok(Output::Flag(false)));
+}

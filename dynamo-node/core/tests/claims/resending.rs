@@ -133,7 +133,14 @@ fn writes_that_are_queued_on_a_slow_link_are_not_resent() {
     for &op in &queued {
         fixture.run_for(200);
         let durability = Durability::Synced;
-        let body = Body::Stored { op, fallback_for: None, durability, outranked_by: None, disk_us: 0 };
+        let body = Body::Stored {
+            op,
+            fallback_for: None,
+            durability,
+            outranked_by: None,
+            disk_us: 0,
+            is_replaced: false,
+        };
         fixture.inject(Envelope { body, ..from_replica.clone() });
     }
     assert!(calls.iter().all(|&call| matches!(fixture.take_result(call), Some(Ok(_)))));

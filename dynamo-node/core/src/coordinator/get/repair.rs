@@ -159,6 +159,7 @@ impl Get {
                     refills: false,
                     purge_epoch,
                     fence: None,
+                    resent: None,
                 };
                 cx.send(owner, Body::Replicate(replicate));
             }

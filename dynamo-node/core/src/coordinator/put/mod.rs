@@ -301,9 +301,12 @@ impl Put {
             }
             Event::Synced(durability) => self.confirmed(cx, cx.me.node, None, durability),
             Event::StoreFailed(failure) => return self.store_failed(cx, view, failure),
-            Event::Stored { from, fallback_for, durability, outranked_by } => {
-                if let Round::First(round) = &mut self.round {
-                    round.note(outranked_by);
+            Event::Stored { from, fallback_for, durability, outranked_by, is_replaced } => {
+                match &mut self.round {
+                    // Another round would bring it back.
+                    Round::First(_) if is_replaced => self.round = Round::Only,
+                    Round::First(round) => round.note(outranked_by),
+                    _ => {}
                 }
                 self.confirmed(cx, from, fallback_for, durability);
             }
@@ -424,7 +427,9 @@ impl Put {
         let epoch = self.spread.list.epoch;
         let durability = self.settings.durability;
         let fence = if self.spread.is_local_owner(node) { self.fence() } else { None };
-        let body = if let (Some(encoded), None) = (encoded, fallback_for) {
+        let is_resent = fence.is_some() && matches!(&self.round, Round::First(round) if round.is_resent());
+        let resent = is_resent.then_some(self.request);
+        let body = if let (Some(encoded), None, None) = (encoded, fallback_for, resent) {
             let encoded = encoded.clone();
             Body::ReplicateEncoded(ReplicateEncoded {
                 op,
@@ -446,6 +451,7 @@ impl Put {
                 refills: false,
                 purge_epoch,
                 fence,
+                resent,
             })
         };
         self.log.asked(cx.now, node, fallback_for);

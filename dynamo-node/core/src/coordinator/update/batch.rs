@@ -121,8 +121,9 @@ impl<'a> Draft<'a> {
                 return Err(late.failure());
             }
             let author = self.author(cx, waiter);
-            if waiter.mandate.fence.is_some() && !change.is_reset {
-                self.record.confirm_put(author);
+            if waiter.mandate.fence.is_some() && !change.is_reset && self.view.is_from_own_site(&self.record)
+            {
+                self.record.confirm_put();
             }
             let is_take = author.has_sites
                 && !flaw!(author, resets_taken_counters)

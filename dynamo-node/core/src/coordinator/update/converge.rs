@@ -310,7 +310,9 @@ impl Converge {
             updates,
             arrived: arrivals.max().unwrap_or(cx.cluster_time),
             late: late.collect(),
-            is_fenced: self.fence.is_some(),
+            confirms_put: self.fence.is_some()
+                && read_failure.is_none()
+                && read.as_ref().is_some_and(|(record, _)| view.is_from_own_site(record)),
             takeover: first.takeover(cx),
             read,
             read_failure,

@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use dynamo_types::error::Failure;
-use dynamo_types::id::{Boot, Name, NodeId};
+use dynamo_types::id::{Boot, Name, NodeId, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
@@ -69,6 +69,9 @@ pub enum Body {
         outranked_by: Option<Stamp>,
         /// The time spent in the store.
         disk_us: u32,
+        /// Whether a reader has already replaced the put that [`Replicate::resent`] names.
+        #[serde(with = "InfoSince::<8>")]
+        is_replaced: bool,
     },
     /// Rejects a write. Nothing was stored.
     NotStored {
@@ -268,6 +271,9 @@ pub struct Replicate {
     /// The epoch of a coordinator that keeps the key's order (rule P19).
     #[serde(with = "DemandSince::<8>")]
     pub fence: Option<Epoch>,
+    /// A put that may have run at another coordinator, which the sender can have missed (rule P19).
+    #[serde(with = "InfoSince::<8>")]
+    pub resent: Option<RequestId>,
 }
 
 /// A request to merge a record into an owner, in the encoding that the sender stored.

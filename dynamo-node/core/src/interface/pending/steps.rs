@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use dynamo_types::id::NodeId;
+use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::token::PartitionId;
 
 use crate::ids::{CallId, OpId};
@@ -25,6 +25,8 @@ pub(crate) enum ReplicaStep {
         row: Row,
         fallback_for: Option<NodeId>,
         outranked_by: Option<Stamp>,
+        /// A resent put, for as long as it may have been replaced here.
+        replaced: Option<RequestId>,
         fence: Option<Epoch>,
     },
     /// The result of a read.

@@ -31,8 +31,8 @@ pub struct UpdateBatch {
     pub arrived: Timestamp,
     /// The positions of those that are late (rule P22).
     pub late: Vec<(usize, Late)>,
-    /// Whether no other node of the site can have written the key since the read (rule P19).
-    pub is_fenced: bool,
+    /// Whether the read was fenced, reached its quorum, and found no other site's put (rule P19).
+    pub confirms_put: bool,
     /// When their coordinator took the key from one that had failed.
     pub takeover: Option<Timestamp>,
     /// `None`: no replica that responded has the key.
@@ -89,7 +89,7 @@ impl UpdateBatch {
             updates: Vec::new(),
             arrived: Timestamp(environment.now_ms),
             late: Vec::new(),
-            is_fenced: false,
+            confirms_put: false,
             takeover: None,
             read: None,
             read_failure: None,
@@ -237,8 +237,8 @@ impl UpdateBatch {
         };
         let superseded = self.has_unread_put(record).then(|| record.superseded.clone());
         let record = Arc::make_mut(record);
-        if self.is_fenced && self.read_failure.is_none() && !change.is_reset {
-            record.confirm_put(author);
+        if self.confirms_put && !change.is_reset {
+            record.confirm_put();
         }
         let losses = if is_take { record.take(change, author) } else { self.write(record, change, author) };
         if let Some(superseded) = superseded {
