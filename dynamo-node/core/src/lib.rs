@@ -49,6 +49,7 @@ mod context;
 mod coordinator;
 pub mod durable;
 pub mod entropy;
+mod fence;
 #[cfg(feature = "flaws")]
 pub mod flaws;
 mod flow_control;

@@ -55,11 +55,11 @@ use dynamo_types::wire::slowlog::Timing;
 
 use crate::collections::in_flight::InFlight;
 use crate::context::{Caller, Context, Mark};
+use crate::fence::Promises;
 use crate::ids::OpId;
 use crate::interface::effect::Notice;
 use crate::interface::measure::Kind;
 use crate::interface::message::{Body, Epoch};
-use crate::replica::fence::Promises;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::view::View;

@@ -20,11 +20,11 @@ use super::trace::TraceLog;
 use super::update::{Converge, Delegate, Proposer};
 use super::{Event, RequestParams, Step, intake};
 use crate::context::{Caller, Context};
+use crate::fence::Access;
 use crate::ids::OpId;
 use crate::interface::measure::Kind;
 use crate::interface::message::Epoch;
 use crate::record::row::Row;
-use crate::replica::fence::Access;
 use crate::time::Instant;
 use crate::view::View;
 

@@ -4,7 +4,6 @@
 //! stored is rejected at once, so that the coordinator can try another node.
 
 pub(crate) mod acceptor;
-pub(crate) mod fence;
 pub(crate) mod scan;
 
 use dynamo_types::id::NodeId;

@@ -8,7 +8,7 @@
 //! | `tenure` | takes one partition over from its earlier coordinators |
 //! | `handover` | drives those takeovers |
 //!
-//! The replicas' half of the rule is `replica::fence`.
+//! The replicas' half of the rule is `fence`.
 
 mod candidates;
 mod handover;

@@ -29,7 +29,6 @@ use foldhash::HashMap;
 use tokio::time::{Instant, sleep_until};
 
 pub(crate) use self::give_up::final_error;
-use crate::client::in_ms;
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, AttemptError, Attempts, ClientError, is_site_unavailable};
 use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
@@ -363,7 +362,7 @@ impl<'a> CallState<'a> {
     fn request_for(&self, node: SocketAddr, now: Instant) -> Request {
         let Call { id, sent_ms, ref verb, options, writes_at, .. } = *self.call;
         let sent_once = writes_at.map(|token| self.dispatcher.with_sent_once(node, |puts| puts.take(token)));
-        let whole_ms = |duration| u32::try_from(in_ms(duration)).unwrap_or(u32::MAX);
+        let whole_ms = |duration: Duration| u32::try_from(duration.as_millis()).unwrap_or(u32::MAX);
         let mut request = Request::new(id, sent_ms, whole_ms(self.deadline - now), verb.clone());
         request.sent_once = sent_once.unwrap_or_default();
         request.options = options;
