@@ -273,10 +273,14 @@ impl Clients {
 
     fn record(&mut self, world: &mut World, key: usize, sending: &Sending, result: Result<Answer, Failure>) {
         let Some(RacedKey { row, entries, .. }) = self.keys.get_mut(key) else { return };
+        let is_overtaken = service::is_overtaken(entries, sending.entry);
         let Some(entry) = entries.get_mut(sending.entry) else { return };
         let is_healthy = serves(world, sending.machine)
             && self.outage.is_none_or(|outage| outage.victim != sending.machine);
-        if is_healthy && let Some((check, what)) = service::judge(world, row, entry, &result, self.outage) {
+        if is_healthy
+            && let Some((check, what)) =
+                service::judge(world, row, entry, &result, (self.outage, is_overtaken))
+        {
             let node = sending.machine + 1;
             let what = format!("{} request {} through the healthy n{node} {what}", row.key(), sending.entry);
             world.pending_violations.push((check, what));
