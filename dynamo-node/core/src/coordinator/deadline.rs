@@ -28,7 +28,7 @@ pub(super) fn start_clock(cx: &Context<'_>, view: View<'_>, request: &mut Reques
             || matches!(update.preconditions.as_slice(), [Precondition::OneOf(_)]))
         && !view.members.schedule.was_cut_off_since(cx, Arrival::of(cx, request).instant())
     {
-        request.options.age_ms = 0;
+        request.options.queued_ms = std::mem::take(&mut request.options.age_ms);
     }
 }
 

@@ -23,15 +23,22 @@ pub(super) struct Arrival {
     age_ms: u32,
     /// When it had that age.
     seen: Instant,
+    /// An earlier wait, which does not make it late. The commands behind it have waited as long.
+    queued_ms: u32,
 }
 
 impl Arrival {
     pub(super) fn of(cx: &Context<'_>, request: &Request) -> Self {
-        Self { age_ms: request.options.age_ms, seen: cx.now.monotonic }
+        Self { age_ms: request.options.age_ms, seen: cx.now.monotonic, queued_ms: request.options.queued_ms }
     }
 
     pub(super) fn instant(self) -> Instant {
         Instant(self.seen.0.saturating_sub(u64::from(self.age_ms) * 1_000))
+    }
+
+    /// The time by which it overtakes other writes.
+    fn began(self) -> Instant {
+        Instant(self.instant().0.saturating_sub(u64::from(self.queued_ms) * 1_000))
     }
 
     /// The write must not undo one that arrived after this.
@@ -55,7 +62,8 @@ impl Arrival {
     /// The time of an update's stamp. With that of its execution, an update that had queued would seem to have overtaken
     /// those behind it. A much older one could lose to a tombstone that is being purged (rule P5).
     pub(super) fn wall(self, cx: &Context<'_>, now: Timestamp) -> Timestamp {
-        Timestamp(now.0.saturating_sub(self.age_ms(cx).min(STAMP_AGE_MAX_MS)))
+        let waited_ms = self.age_ms(cx) + u64::from(self.queued_ms);
+        Timestamp(now.0.saturating_sub(waited_ms.min(STAMP_AGE_MAX_MS)))
     }
 }
 
@@ -82,7 +90,7 @@ impl RecentWrites {
 
     pub(super) fn update_began(&mut self, row: &Row, arrival: Arrival) {
         if let Some(slot) = self.claim(row) {
-            slot.update = slot.update.max(arrival.instant());
+            slot.update = slot.update.max(arrival.began());
         }
     }
 

@@ -6,11 +6,11 @@ use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
-use dynamo_types::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition};
+use dynamo_types::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition, Version};
 
 use crate::consensus::with_bucket;
 use crate::fixture::{Fixture, RequestOptions};
-use crate::types::{KEY, cluster, contents, split, update};
+use crate::types::{KEY, cluster, contents, read, split, update};
 
 const TIMEOUT_MS: u32 = 5_000;
 
@@ -144,6 +144,24 @@ fn a_write_that_only_queued_succeeds() {
             assert!(result.is_ok(), "{delayed:?}, {later:?}, {is_linearizable}: {result:?}");
             assert_eq!(after != before, *changes_key, "{delayed:?}, {later:?}, {is_linearizable}");
         }
+    }
+}
+
+#[test]
+fn a_delayed_script_does_not_overtake_the_next_command_of_its_pipeline() {
+    for is_linearizable in [false, true] {
+        let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
+        let [a, ..] = fixture.owners(KEY)[..] else { unreachable!() };
+        write(&mut fixture, a, &set("first"));
+        let mut commit = update(&fixture, vec![Operation::Delete, Operation::Increment(1)]);
+        commit.preconditions = vec![Version::of(&read(&mut fixture, a)).into()];
+        let commit = Request::new(RequestId(1), fixture.now_ms, TIMEOUT_MS, Verb::Update(commit));
+        let script = Received(Retries::new(commit), fixture.now_ms);
+        let next = receive(&mut fixture, &DEL);
+        fixture.run_for(1_000);
+        complete(&mut fixture, a, script).unwrap();
+        complete(&mut fixture, a, next).unwrap();
+        assert_eq!(contents(&mut fixture, a), Contents::Absent);
     }
 }
 

@@ -43,7 +43,7 @@ pub(crate) fn get(fixture: &Fixture) -> client::Get {
     client::Get { bucket: fixture.bucket(), key: fixture.row(KEY).key().clone(), r: None, strict: None }
 }
 
-fn read(fixture: &mut Fixture, node: u64) -> Got {
+pub(crate) fn read(fixture: &mut Fixture, node: u64) -> Got {
     let mut request = Request::new(RequestId(0), fixture.now_ms, 4_000, Verb::Get(get(fixture)));
     request.options.reads_collections = true;
     let Ok(Answer::Got(got)) = fixture.send(node, request) else { panic!("no read") };

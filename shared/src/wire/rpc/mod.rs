@@ -77,6 +77,9 @@ pub struct Options {
     /// succeeds after all, the sender still needs one with this flag to succeed, unless the bucket is last-writer-wins.
     #[serde(with = "InfoSince::<8>")]
     pub is_resent: bool,
+    /// An earlier wait that dates the write as `age_ms` does, but does not make it late. Nodes set it.
+    #[serde(with = "InfoSince::<8>")]
+    pub queued_ms: u32,
 }
 
 /// A write of this age is *late*. It must not undo one that began this long after it (rule P22). The promise to users is
