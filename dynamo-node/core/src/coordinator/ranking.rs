@@ -46,8 +46,13 @@ pub(super) enum SecondRound {
     BySender(Stamp),
     /// The sender does not support second rounds, so the coordinator writes this.
     Here(Box<Write>),
-    /// It would undo a later write (rule P22). The failure is `None` if this round was stored.
-    Never(Option<Failure>),
+    /// It would undo a later write (rule P22).
+    Never {
+        /// `None` if this round was stored.
+        failure: Option<Failure>,
+        /// Whether it was stored, or would have lost to a later put anyway.
+        is_merged: bool,
+    },
 }
 
 /// A round of a last-writer-wins write that its sender has stamped.
@@ -111,7 +116,12 @@ impl FirstRound {
         if let Some(late) = self.late.or_else(|| arrival.late(cx, cx.cluster_time)) {
             let is_overtaken_here = is_outranked_here && record.has_overtaken(late);
             if is_overtaken_here || self.outranked_by.is_some_and(|rival| late.precedes(rival.wall)) {
-                return Some(SecondRound::Never((!record.knows(id)).then(|| late.failure())));
+                let is_stored = record.knows(id);
+                let failure = (!is_stored).then(|| late.failure());
+                return Some(SecondRound::Never {
+                    failure,
+                    is_merged: is_stored || record.has_later_put(late),
+                });
             }
         }
         if matches!(stamping, Stamping::Above(_)) && !repeats_rounds {

@@ -68,6 +68,11 @@ impl Record {
         written.chain(self.typed.as_ref().map(|typed| typed.changed.wall)).any(|at| late.precedes(at))
     }
 
+    /// Whether such a write has replaced the whole value, so that the late one would have left no trace.
+    pub(crate) fn has_later_put(&self, late: Late) -> bool {
+        self.siblings.iter().any(|(dot, put)| dot.actor != Actor::CONSENSUS && late.precedes(put.stamp.wall))
+    }
+
     /// Whether a late update could undo such a write.
     pub(crate) fn would_be_undone(&self, update: &Update, late: Late) -> bool {
         if !update.may_write() || !self.has_overtaken(late) {

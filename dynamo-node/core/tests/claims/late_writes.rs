@@ -17,6 +17,7 @@ const TIMEOUT_MS: u32 = 5_000;
 #[derive(Debug, Clone)]
 enum Write {
     Put(Option<&'static str>),
+    PutToOneReplica(&'static str),
     Update(Operation),
 }
 
@@ -46,6 +47,10 @@ fn receive(fixture: &mut Fixture, write: &Write) -> Received {
     fixture.run_for(50);
     let verb = match write {
         Write::Put(value) => Verb::Put(fixture.put_of(KEY, *value, &RequestOptions::default())),
+        Write::PutToOneReplica(value) => {
+            let options = RequestOptions { w: Some(1), ..RequestOptions::default() };
+            Verb::Put(fixture.put_of(KEY, Some(value), &options))
+        }
         Write::Update(operation) => {
             let mut update = update(fixture, vec![operation.clone()]);
             update.allows_resets = true;
@@ -144,6 +149,15 @@ fn a_write_that_only_queued_succeeds() {
             assert!(result.is_ok(), "{delayed:?}, {later:?}, {is_linearizable}: {result:?}");
             assert_eq!(after != before, *changes_key, "{delayed:?}, {later:?}, {is_linearizable}");
         }
+    }
+}
+
+#[test]
+fn a_delayed_put_with_a_low_quorum_is_acknowledged_only_if_a_later_put_replaced_it() {
+    for (later, succeeds) in [(set("new"), true), (INCR, false), (sadd("x"), false)] {
+        let (result, before, after) =
+            overtake(false, false, &Write::PutToOneReplica("7"), std::slice::from_ref(&later));
+        assert_eq!((result.is_ok(), after), (succeeds, before), "{later:?}: {result:?}");
     }
 }
 

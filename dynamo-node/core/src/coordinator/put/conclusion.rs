@@ -110,8 +110,10 @@ impl Put {
                         .map_or(Ending::Failed, |caller| Ending::Outranked { caller, is_first_round });
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())), ending);
                 }
-                Some(SecondRound::Never(_)) if self.may_lose() => self.answer(cx, view),
-                Some(SecondRound::Never(failure)) => {
+                Some(SecondRound::Never { is_merged, .. }) if self.may_lose(is_merged) => {
+                    self.answer(cx, view)
+                }
+                Some(SecondRound::Never { failure, .. }) => {
                     self.respond(cx, view, Err(failure.unwrap_or_else(|| self.unknown())), Ending::Overtaken);
                 }
                 Some(SecondRound::Here(write)) => {
@@ -141,8 +143,8 @@ impl Put {
     }
 
     /// Whether an overtaken put succeeds all the same. Where write quorums need not overlap, the clocks decide anyway.
-    fn may_lose(&self) -> bool {
-        self.is_replaced || 2 * self.spread.needed() <= self.settings.quorums.nominal().n()
+    fn may_lose(&self, is_merged: bool) -> bool {
+        self.is_replaced || (is_merged && 2 * self.spread.needed() <= self.settings.quorums.nominal().n())
     }
 
     /// When updates stop waiting for unresponsive nodes. A put waits on, because it could only be retried.
