@@ -166,12 +166,15 @@ fn is_read_as_conflict(store: &impl StoreView, row: &Row, wall: Timestamp) -> bo
 /// The part of a record that may be purged at `wall`, in this purge epoch.
 fn purgeable(record: &Record, wall: Timestamp, epoch: u64) -> Option<Purged> {
     let garbage = record.garbage()?;
+    // Pins go first, because an owner with a slow clock would not agree that the record has expired.
+    if garbage == Garbage::Clock && !record.pins.is_empty() {
+        return Some(Purged::Pins(record.pins.next_floor(epoch)));
+    }
     if record.is_purgeable(wall) {
         return Some(Purged::Record);
     }
     match garbage {
         Garbage::Dead { .. } => None,
-        Garbage::Clock if !record.pins.is_empty() => Some(Purged::Pins(record.pins.next_floor(epoch))),
         Garbage::Clock => Some(Purged::Entries(record.spare_entries().collect())),
         Garbage::Expired { .. } if record.active_typed().is_some() => {
             record.is_expiry_due(wall).then_some(Purged::Expiry)
