@@ -180,6 +180,18 @@ fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
 }
 
 #[test]
+fn an_update_that_waits_for_the_hung_disk_of_its_coordinator_is_unknown_within_a_second() {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, true);
+    let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+    exact(&mut fixture, b, INCR).unwrap();
+    fixture.stall_disk(a);
+    let call = begin(&mut fixture, b, KEY, INCR);
+    let (waited_ms, result) = time(&mut fixture, call);
+    assert!(matches!(result, Err(Failure::OutcomeUnknown { .. })), "{result:?}");
+    assert!(waited_ms <= 1_000, "{waited_ms} simulated ms");
+}
+
+#[test]
 fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
     let (mut fixture, [a, b, c, _]) = cluster();
     let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));

@@ -32,14 +32,7 @@ impl<'a> Observed<'a> {
     pub(crate) fn violations(&self) -> Vec<(Check, String)> {
         let found = [
             (Check::PlainLatency, self.too_slow(is_plain)),
-            (
-                Check::UpdateLatency,
-                self.too_slow(|sent| {
-                    !is_plain(sent)
-                        && !is_interrupted(sent)
-                        && !detection::may_hold_update(self.profile, sent.at_us)
-                }),
-            ),
+            (Check::UpdateLatency, self.too_slow(|sent| !is_plain(sent) && !is_interrupted(sent))),
             (Check::Deadline, self.late_write()),
             (Check::Flapping, (0..self.world.machines.len()).find_map(|machine| self.flapping(machine))),
         ];

@@ -75,13 +75,6 @@ impl Profile {
         self.symptoms.iter().flat_map(|(_, periods)| periods)
     }
 
-    pub(crate) fn slows_disk(&self) -> bool {
-        use Symptom::{SlowReads, SlowReadsAndMerges, SlowSyncs};
-        self.symptoms
-            .iter()
-            .any(|(symptom, _)| matches!(symptom, SlowReads(_) | SlowReadsAndMerges(_) | SlowSyncs(_)))
-    }
-
     /// How long after its deadline a write may start, since nodes can only compare their clocks.
     pub(crate) fn grace_us(&self) -> u64 {
         (50 + 2 * self.skew_ms) * 1_000

@@ -3,7 +3,7 @@
 //! > Beside one impaired node, 99.9% of requests take at most 300 ms, but an update can take a second, or have an
 //! > unknown outcome.
 
-use crate::gray::{ONSET_US, Profile};
+use crate::gray::ONSET_US;
 
 pub(crate) const OBJECTIVE_US: u64 = 300_000;
 
@@ -21,12 +21,6 @@ const DETECTION_US: u64 = 5_000_000;
 /// Whether an update that began then may meet a change of its coordinator. It began soon after the fault, or was running when that began.
 pub(crate) fn may_interrupt_update(began_us: u64) -> bool {
     (ONSET_US - OBJECTIVE_US..ONSET_US + DETECTION_US).contains(&began_us)
-}
-
-/// Whether an update may wait until its deadline. A node with a slow disk still answers probes, so it keeps those that it
-/// has received.
-pub(crate) fn may_hold_update(profile: &Profile, began_us: u64) -> bool {
-    profile.slows_disk() && may_interrupt_update(began_us)
 }
 
 /// Whether a batch has missed the objective. A single run has too few requests to judge.
