@@ -134,6 +134,12 @@ impl Forward {
         matches!(self.request.verb, Verb::Put(_)) && !self.candidates.is_empty()
     }
 
+    /// A conditional put can conflict with its own duplicate, and would then have an unknown outcome.
+    fn is_conditional(&self, view: View<'_>) -> bool {
+        put_of(&self.request.verb)
+            .is_some_and(|put| put.context.is_some() && view.state().is_linearizable(put.bucket))
+    }
+
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.try_next(cx, view, op)
     }
@@ -154,7 +160,9 @@ impl Forward {
             Event::Unresponsive { node } if self.current == Some(node) && self.may_fail_over() => {
                 self.try_next(cx, view, op)
             }
-            Event::Silent { node } if self.current == Some(node) && self.may_leave_early() => {
+            Event::Silent { node }
+                if self.current == Some(node) && self.may_leave_early() && !self.is_conditional(view) =>
+            {
                 self.request.options.has_failed_over = true;
                 self.try_next(cx, view, op)
             }
