@@ -8,10 +8,8 @@ use super::Outage;
 use crate::check::Check;
 use crate::typed::{Command, Entry};
 use crate::world::World;
+use crate::world::exemptions::clocks::CLOCK_ERROR_US;
 use crate::world::exemptions::detection::{INTERRUPTED_MAX_US, QUEUED_MAX_US};
-
-/// The nodes' clocks differ by this much at most.
-const CLOCK_ERROR_US: u64 = 100_000;
 
 /// Describes what is wrong with a request that has just ended. Only an outage may fail an update, or delay a put
 /// until it would undo a later update (rule P22).
@@ -33,6 +31,10 @@ pub(super) fn judge(
     match failure {
         _ if may_be_overtaken && is_overtaken && outage.is_some() && !may_be_interrupted => {
             world.coverage.count("put beside an outage was overtaken by an update");
+            None
+        }
+        Failure::Overtaken { .. } if took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
+            world.coverage.count("late write failed because of a wrong clock");
             None
         }
         Failure::Conflict { .. } if has_context && world.current_state().is_linearizable(row.bucket()) => {

@@ -1,7 +1,7 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Clocks":
 //!
 //! > A value expires early or late by as much as the clocks are wrong, and a delayed write can undo one that began that
-//! > much later.
+//! > much later, or fail needlessly.
 //!
 //! A value is also rightly purged before its time if every owner's clock was ahead (rule P9).
 
@@ -28,6 +28,9 @@ pub(crate) struct ClockErrors {
 
 /// A node adopts cluster time once its clock is this far off, and that estimate has an error of its own.
 const CORRECTION_MS: u64 = 1_000;
+
+/// The error of the clocks for which the rule on late writes allows (P22).
+pub(crate) const CLOCK_ERROR_US: u64 = 100_000;
 
 /// How far the clocks may disagree, as it grows with each jump.
 #[derive(Debug, Default, Clone)]
@@ -64,6 +67,13 @@ impl World {
     /// Whether every one of these machines takes a value with a TTL of under half an hour for expired.
     pub(crate) fn are_all_ahead(&self, mut machines: impl Iterator<Item = usize>) -> bool {
         machines.all(|machine| self.machine(machine).clock.wall_offset_ms > 30 * 60 * 1_000)
+    }
+
+    /// Whether the clocks differ so much that a late write can take an earlier one for a later one (rule P22).
+    pub(crate) fn may_misdate_writes(&self) -> bool {
+        let offsets_ms = || self.machines.iter().map(|machine| machine.clock.wall_offset_ms);
+        let spread_ms = offsets_ms().max().unwrap_or(0) - offsets_ms().min().unwrap_or(0);
+        spread_ms.unsigned_abs() * 1_000 > CLOCK_ERROR_US
     }
 
     /// Once a clock has jumped, a node's cluster time also changes when it hears from others.
