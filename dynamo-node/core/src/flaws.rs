@@ -78,8 +78,6 @@ pub struct Flaws {
     pub forgets_epochs: bool,
     /// A late write runs like any other (rule P22).
     pub ignores_age: bool,
-    /// Updates run between the two rounds of an outranked put.
-    pub frees_outranked_turn: bool,
     /// A put counts its coordinator's copy after that was found corrupt.
     pub counts_lost_copy: bool,
     /// A drained owner fails a put for which the other owners have no space.

@@ -287,7 +287,7 @@ impl Workload {
     fn attempt(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         let left_ms = operation.deadline_us.saturating_sub(world.now_us) / 1_000;
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
-        operation.request.options.is_resent = operation.maybe_done;
+        operation.request.options.is_resent = operation.maybe_done && operation.is_retried;
         let setup = &world.setup;
         let zone = if setup.has_local_quorums() { operation.site } else { setup.zone_of(client) };
         let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);

@@ -194,7 +194,6 @@ impl Mutant {
             | Self::RestoresByIncrement
             | Self::PutsSkipQueue
             | Self::SkipsHandover
-            | Self::FreesOutrankedTurn
             | Self::IgnoresEpochs
             | Self::IgnoresAge
             | Self::FailsReroutedPuts

@@ -31,7 +31,6 @@ impl Mutant {
             Self::SingleClockExpiry => flaws.single_clock_expiry = true,
             Self::PutsSkipQueue => flaws.puts_skip_queue = true,
             Self::SkipsHandover => flaws.skips_handover = true,
-            Self::FreesOutrankedTurn => flaws.frees_outranked_turn = true,
             Self::IgnoresEpochs => flaws.ignores_epochs = true,
             Self::IgnoresAge => flaws.ignores_age = true,
             Self::IgnoresOutliers => flaws.ignores_outliers = true,

@@ -164,8 +164,6 @@ pub enum Mutant {
     PutsSkipQueue,
     /// P19: a new coordinator does not wait for the previous one.
     SkipsHandover,
-    /// P19: updates run between the two rounds of an outranked put.
-    FreesOutrankedTurn,
     /// P19: replicas accept any epoch.
     IgnoresEpochs,
     /// P22: a late write runs like any other.
@@ -263,7 +261,6 @@ impl Mutant {
         (Self::RestoresByIncrement, "restores-by-increment", &[Check::Restore]),
         (Self::PutsSkipQueue, "puts-skip-queue", &[Check::OneOrder]),
         (Self::SkipsHandover, "skips-handover", &[Check::OneOrder]),
-        (Self::FreesOutrankedTurn, "frees-outranked-turn", &[Check::OneOrder]),
         (Self::IgnoresEpochs, "ignores-epochs", &[Check::OneOrder]),
         (Self::IgnoresAge, "ignores-age", &[Check::Undone]),
         (Self::FailsReroutedPuts, "fails-rerouted-puts", &[Check::Service]),

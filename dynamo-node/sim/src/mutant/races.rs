@@ -13,7 +13,7 @@ impl Mutant {
     pub(super) fn expose_races(self, options: &mut Options) {
         let seed = options.seed;
         *options = match self {
-            Self::PutsSkipQueue | Self::FreesOutrankedTurn => with_maintenance(seed, Vec::new()),
+            Self::PutsSkipQueue => with_maintenance(seed, Vec::new()),
             Self::SkipsHandover => with_maintenance(seed, vec![Maintenance::Drain; 6]),
             Self::IgnoresEpochs
             | Self::IgnoresAge

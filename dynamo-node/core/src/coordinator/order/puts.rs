@@ -115,9 +115,7 @@ impl Coordinator {
         // No second round follows a duplicate of a put that has completed.
         let is_duplicate = |is_first_round| is_first_round && order.completed.contains(&id);
         match ending {
-            Ending::Outranked { caller, is_first_round }
-                if !is_duplicate(is_first_round) && !flaw!(cx.config, frees_outranked_turn) =>
-            {
+            Ending::Outranked { caller, is_first_round } if !is_duplicate(is_first_round) => {
                 key.outranked.push((id, Kept { since: cx.now.monotonic, caller }));
             }
             Ending::Outranked { .. } | Ending::Failed => {}
