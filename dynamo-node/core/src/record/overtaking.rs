@@ -88,8 +88,14 @@ impl Record {
         // Only a reset removes increments.
         let is_increment =
             |operation: &Operation| !operation.may_write() || matches!(operation, Operation::Increment(_));
-        !update.operations.iter().all(is_increment)
-            || !self.has_value()
-            || self.siblings.iter().any(|(&dot, base)| late.precedes_stamp(base.stamp, dot))
+        !update.operations.iter().all(is_increment) || !self.has_value() || self.may_have_later_reset(late)
+    }
+
+    /// Consensus stores a number that it sets like one that it increments.
+    fn may_have_later_reset(&self, late: Late) -> bool {
+        let bases = self.siblings.iter().map(|(&dot, base)| (base.stamp, dot));
+        let decided = self.entries().iter().filter(|entry| entry.dot.actor == Actor::CONSENSUS);
+        let mut resets = bases.chain(self.lww_floor).chain(decided.map(|entry| (entry.stamp, entry.dot)));
+        resets.any(|(stamp, dot)| late.precedes_stamp(stamp, dot))
     }
 }

@@ -28,6 +28,11 @@ fn set(value: &'static str) -> Write {
     Write::Put(Some(value))
 }
 
+fn swap(value: &'static str) -> Operation {
+    let expiry = Some(Expiry::Never);
+    Operation::Set { value: value.into(), expiry, condition: SetCondition::Always, returns_old: true }
+}
+
 fn hset(field: &'static str, value: &'static str) -> Write {
     Write::Update(Operation::SetFields(vec![(field.into(), value.into())]))
 }
@@ -115,6 +120,7 @@ fn a_delayed_write_leaves_later_ones_alone() {
         (DEL, vec![INCR]),
         (INCR, vec![INCR, DEL]),
         (INCR, vec![set("0")]),
+        (INCR, vec![INCR, Write::Update(swap("10"))]),
         (hset("f", "old"), vec![hset("f", "new")]),
         (sadd("x"), vec![sadd("x"), srem("x"), sadd("y")]),
         (srem("x"), vec![sadd("x")]),
