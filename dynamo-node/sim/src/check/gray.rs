@@ -32,7 +32,10 @@ impl<'a> Observed<'a> {
     pub(crate) fn violations(&self) -> Vec<(Check, String)> {
         let found = [
             (Check::PlainLatency, self.too_slow(is_plain)),
-            (Check::UpdateLatency, self.too_slow(|sent| !is_plain(sent) && !is_interrupted(sent))),
+            (
+                Check::UpdateLatency,
+                self.too_slow(|sent| !is_plain(sent) && !is_interrupted(sent) && !is_fenced(sent)),
+            ),
             (Check::Deadline, self.late_write()),
             (Check::Flapping, (0..self.world.machines.len()).find_map(|machine| self.flapping(machine))),
         ];
@@ -131,6 +134,12 @@ impl<'a> Observed<'a> {
 
 fn is_plain(sent: &Sent) -> bool {
     sent.kind.is_plain()
+}
+
+/// An intermittent fault can change the coordinator at any time. These still count against the objective of a batch.
+fn is_fenced(sent: &Sent) -> bool {
+    let Some((took_us, Err(failure))) = &sent.result else { return false };
+    sent.at_us >= ONSET_US && *took_us <= OBJECTIVE_US && failure.outcome() == Outcome::Unknown
 }
 
 /// Whether an update was answered in time, and no worse than a change of its coordinator allows.
