@@ -105,12 +105,13 @@ impl FirstRound {
     }
 
     /// The quorum has stored `record`. `None`: the write is complete. A traced request is never retried, so it has no duplicates.
-    pub(super) fn end(self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
+    pub(super) fn end(mut self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
         let RequestIdentity { id, sent_ms, stamping, repeats_rounds, arrival, .. } = self.identity;
         // A reader has seen and replaced it. A second round would bring it back.
         if record.superseded.contains(id) {
             return None;
         }
+        self.note(record.pending_stamp().filter(|&stamp| Some(stamp) > record.lww_stamp()));
         // Typed entries that survive beside it are stamped higher.
         let is_outranked_here = !record.knows(id) || record.active_typed().is_some();
         if let Some(late) = self.late.or_else(|| arrival.late(cx, cx.cluster_time)) {

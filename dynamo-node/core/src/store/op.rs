@@ -347,7 +347,7 @@ fn vote(store: &impl StoreView, row: &Row, motion: Motion) -> Done {
 }
 
 fn outranking(held: &Record, incoming: &Record) -> Option<Stamp> {
-    held.lww_stamp().filter(|&stamp| Some(stamp) > incoming.lww_stamp())
+    held.lww_stamp().max(held.pending_stamp()).filter(|&stamp| Some(stamp) > incoming.lww_stamp())
 }
 
 fn repair(

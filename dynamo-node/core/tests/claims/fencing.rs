@@ -1,14 +1,15 @@
 //! Replicas fence a former coordinator, so that a failover is both quick and in order (rule P19).
 
 use dynamo_core::ids::CallId;
-use dynamo_core::interface::message::Body;
+use dynamo_core::interface::message::{Body, Question};
+use dynamo_core::record::Motion;
 use dynamo_types::error::Failure;
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
-use dynamo_types::wire::update::{Operation, Output, Update};
+use dynamo_types::wire::update::{Expiry, Operation, Output, SetCondition, Update};
 
 use crate::consensus::{updated, with_bucket};
 use crate::fixture::{Fixture, RequestOptions};
@@ -189,6 +190,28 @@ fn an_update_that_waits_for_the_hung_disk_of_its_coordinator_is_unknown_within_a
     let (waited_ms, result) = time(&mut fixture, call);
     assert!(matches!(result, Err(Failure::OutcomeUnknown { .. })), "{result:?}");
     assert!(waited_ms <= 1_000, "{waited_ms} simulated ms");
+}
+
+#[test]
+fn a_put_from_a_slow_clock_outlasts_an_undecided_conditional_write() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let expiry = Some(Expiry::Never);
+    let create =
+        Operation::Set { value: "old".into(), expiry, condition: SetCondition::Absent, returns_old: false };
+    let sent_us = (fixture.now_ms - 50) * 1_000;
+    fixture.is_lost = |body| matches!(body, Body::AskVote(request) if matches!(request.question, Question::Vote(Motion::Commit(..))));
+    begin(&mut fixture, a, KEY, create);
+    fixture.stop(a);
+    fixture.is_lost = |_| false;
+    let put = Verb::Put(fixture.put_of(KEY, Some("new"), &RequestOptions::default()));
+    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
+    request.options.stamping = Stamping::At(sent_us);
+    if let Answer::Outranked(rank) = fixture.send(b, request.clone()).unwrap() {
+        request.options.stamping = Stamping::Above(rank);
+        fixture.send(b, request).unwrap();
+    }
+    exact(&mut fixture, b, Operation::Append("!".into())).unwrap();
+    assert_eq!(fixture.get(c, KEY), ["new!"]);
 }
 
 #[test]

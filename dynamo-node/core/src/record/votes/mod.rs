@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Content, Encoded, History, Record, Sibling};
 use crate::ids::OpId;
-use crate::version::{Actor, Dot};
+use crate::version::{Actor, Dot, Stamp};
 
 /// Orders proposals. No other proposer's ballot lies between two that differ only in the sequence number of
 /// `op`.
@@ -100,6 +100,11 @@ impl Record {
     /// The highest proposal, unless it is committed.
     pub fn pending(&self) -> Option<&Encoded> {
         self.votes.as_ref()?.pending.as_ref()
+    }
+
+    /// The last-writer-wins stamp of that proposal. A later put has to outrank it, because it may still be decided.
+    pub(crate) fn pending_stamp(&self) -> Option<Stamp> {
+        self.pending()?.decode().ok()?.lww_stamp()
     }
 
     /// Whether it holds a proposal that is not committed.
