@@ -68,6 +68,14 @@ fn a_former_coordinator_cannot_finish_an_update_that_its_successor_has_missed() 
 }
 
 #[test]
+fn an_interrupted_delete_of_a_missing_key_has_an_unknown_outcome() {
+    let (mut fixture, nodes @ [a, ..]) = cluster();
+    exact(&mut fixture, a, Operation::Delete).unwrap();
+    let interrupted = interrupt(&mut fixture, nodes, KEY, Operation::Delete);
+    assert!(matches!(finish(&mut fixture, interrupted), Err(Failure::OutcomeUnknown { .. })));
+}
+
+#[test]
 fn a_promise_outlasts_a_restart() {
     let (mut fixture, nodes @ [a, b, c, _]) = cluster();
     exact(&mut fixture, a, INCR).unwrap();

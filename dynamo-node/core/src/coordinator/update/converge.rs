@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::rpc::Answer;
-use dynamo_types::wire::update::{Update, Updated};
+use dynamo_types::wire::update::{Operation, Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace, unavailable};
@@ -358,8 +358,13 @@ impl Converge {
         let mut results = results.into_iter().enumerate();
         for waiter in &mut self.batch {
             let slot = waiter.slot.take();
+            // Deleting a missing key leaves a tombstone, which can still remove a write that this node has missed.
+            let deletes =
+                waiter.update().is_some_and(|update| update.operations.contains(&Operation::Delete));
             waiter.applied = results.find(|&(at, _)| Some(at) == slot).map(|(_, result)| Evaluated {
-                writes: result.as_ref().is_ok_and(|updated| updated.is_written),
+                writes: result
+                    .as_ref()
+                    .is_ok_and(|updated| updated.is_written || (deletes && updated.is_applied)),
                 result: result.map(Answer::Updated),
             });
         }
