@@ -323,9 +323,11 @@ impl Forward {
             }
         }
         let Some(node) = self.candidates.pop() else {
-            // No candidates are left, but the last one may still respond.
+            // No candidates are left, but the last one may still respond. If one was fenced, a retry is likelier to succeed.
+            let was_interrupted =
+                self.last_failure.as_ref().is_some_and(|failure| failure.outcome() == Outcome::Unknown);
             self.next_at = self.deadline;
-            return if self.current.is_some_and(|node| view.members.is_not_down(node)) {
+            return if !was_interrupted && self.current.is_some_and(|node| view.members.is_not_down(node)) {
                 self.check_soon(cx)
             } else {
                 self.give_up(cx, view)
