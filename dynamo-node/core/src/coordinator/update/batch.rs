@@ -109,8 +109,10 @@ impl<'a> Draft<'a> {
         let update::Evaluation { mut updated, mut change } =
             update::evaluate(update, &siblings, waiter.environment(self.view, &self.row, self.latest))?;
         // Deleting a missing key leaves a tombstone too, which stops a write that was delayed (rule P22).
-        let is_blind_delete = update.preconditions.is_empty() && update.operations == [Operation::Delete];
-        if is_blind_delete && self.view.state().is_linearizable(self.row.bucket()) {
+        let deletes = updated.is_applied && update.operations == [Operation::Delete];
+        let state = self.view.state();
+        let is_blind = update.preconditions.is_empty() && state.is_linearizable(self.row.bucket());
+        if deletes && (is_blind || state.is_convergent(self.row.bucket())) {
             change.get_or_insert_default().is_reset = true;
         }
         let writes = change.is_some();
