@@ -91,6 +91,8 @@ pub(crate) struct Clients {
     pub(crate) closed: Option<usize>,
     /// The latest outage. Requests through its node may fail.
     pub(crate) outage: Option<Outage>,
+    /// Until then, a slow disk is part of what the nodes consider usual.
+    pub(crate) slow_disk_until_us: u64,
     /// The key that is being raced in each partition.
     current: BTreeMap<PartitionId, usize>,
     is_racing: bool,

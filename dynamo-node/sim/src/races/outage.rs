@@ -19,6 +19,8 @@ enum Kind {
 pub(crate) struct Outage {
     pub(crate) victim: usize,
     pub(crate) for_us: u64,
+    /// Whether another node's disk was slow just before. A disk is judged by its peers, so it is then noticed later.
+    pub(crate) is_masked: bool,
     kind: Kind,
 }
 
@@ -35,7 +37,7 @@ impl Outage {
             _ => Kind::Gray(Symptom::draw(peer, rng)),
         };
         let longest_ms = rng.pick(&[40, 150, 400, 1_400, 1_400, 3_000, 3_000, 6_500]);
-        Self { victim, for_us: rng.between(longest_ms * 500, longest_ms * 1_000), kind }
+        Self { victim, for_us: rng.between(longest_ms * 500, longest_ms * 1_000), is_masked: false, kind }
     }
 
     /// Whether the node responds to no peer at all.
@@ -45,6 +47,11 @@ impl Outage {
             Kind::Gray(Symptom::Cut(links) | Symptom::Closed(links)) => links.peer.is_none(),
             Kind::Gray(_) => false,
         }
+    }
+
+    pub(crate) fn slows_disk(self) -> bool {
+        use Symptom::{SlowReads, SlowReadsAndMerges, SlowSyncs};
+        matches!(self.kind, Kind::Gray(SlowReads(_) | SlowReadsAndMerges(_) | SlowSyncs(_)))
     }
 
     pub(crate) fn begin(self, world: &mut World) {

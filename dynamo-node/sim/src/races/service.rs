@@ -48,7 +48,8 @@ pub(super) fn judge(
             world.coverage.count("update beside an outage had an unknown outcome");
             let max_us =
                 if outage.is_some_and(Outage::is_total) { INTERRUPTED_MAX_US } else { QUEUED_MAX_US };
-            (took_us > max_us).then_some((Check::UpdateLatency, what))
+            let is_masked = outage.is_some_and(|outage| outage.is_masked);
+            (took_us > max_us && !is_masked).then_some((Check::UpdateLatency, what))
         }
         _ => Some((Check::Service, what)),
     }

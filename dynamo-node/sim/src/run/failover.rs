@@ -7,6 +7,9 @@ use crate::races::Outage;
 /// Races follow each other closely for this long around the start and the end of an outage.
 const EDGE_US: u64 = 15_000;
 
+/// How long a node remembers the delays of its peers.
+const MEMORY_US: u64 = 10_000_000;
+
 impl Run {
     /// Returns a line that describes the outage.
     pub(super) fn race_through_outage(&mut self) -> Result<String, Violation> {
@@ -14,7 +17,11 @@ impl Run {
         let mut peers = self.world.members_in(0);
         peers.retain(|&peer| peer != victim);
         let peer = self.world.rng.pick(&peers);
-        let outage = Outage::draw(victim, peer, &mut self.world.rng);
+        let mut outage = Outage::draw(victim, peer, &mut self.world.rng);
+        if outage.slows_disk() {
+            outage.is_masked = self.world.now_us < self.races.slow_disk_until_us;
+            self.races.slow_disk_until_us = self.world.now_us + outage.for_us + MEMORY_US;
+        }
         self.races.outage = Some(outage);
         self.race_every(10_000, EDGE_US)?;
         let line = format!("at {} us, {outage}", self.world.now_us);
