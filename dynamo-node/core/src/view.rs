@@ -199,6 +199,12 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Whether a node is far and in another zone. Within a zone, a link can only seem far because it is impaired.
+    pub(crate) fn is_at_other_site(&self, node: NodeId) -> bool {
+        let zone_of = |node| self.state().members.get(&node).map(|member| &member.zone);
+        self.members.is_far(node) && zone_of(node) != zone_of(self.members.me)
+    }
+
     /// How well a node stands in for an owner; zero is best. One in the owner's zone keeps the copies spread out.
     pub(crate) fn fallback_rank(&self, owner: NodeId, node: NodeId) -> u8 {
         let members = self.members;
