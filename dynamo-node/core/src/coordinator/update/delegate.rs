@@ -34,7 +34,7 @@ pub(in crate::coordinator) struct Delegate {
     proposer: Option<NodeId>,
     last_failure: Option<Failure>,
     began: Instant,
-    /// From then on, an unresponsive or lagging proposer makes the outcome unknown.
+    /// From then on, an unresponsive or slow proposer makes the outcome unknown.
     doubts_at: Instant,
     wake: Instant,
     deadline: Instant,
@@ -158,12 +158,11 @@ impl Delegate {
         Step::Wait(self.wake)
     }
 
-    /// Waits for as long as the owner that has the update responds to probes, and its disk keeps up.
+    /// Waits for as long as the owner that has the update responds to probes, and keeps up with the others.
     fn await_response(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) -> Step {
         if cx.now.monotonic >= self.doubts_at {
-            if view.members.has_been_silent(cx, owner, UNKNOWN_AFTER_MS)
-                || view.members.responses.is_lagging(owner)
-            {
+            let is_slow = view.members.is_slow_among(owner, view.local_readers_of(&self.row));
+            if is_slow || view.members.has_been_silent(cx, owner, UNKNOWN_AFTER_MS) {
                 return self.give_up(cx, view);
             }
             self.wake = cx.now.monotonic.plus_ms(POLL_MS).min(self.deadline);
