@@ -61,7 +61,8 @@ impl Record {
     /// The update must have read a majority of the put's site, which shows that nothing outranks the put.
     pub(crate) fn confirm_put(&mut self) {
         let Some((dot, put)) = self.siblings.iter().next() else { return };
-        if self.active_typed().is_none() && put.is_under_lww() && dot.actor != Actor::CONSENSUS {
+        let is_plain = self.active_typed().is_none() && put.is_under_lww() && dot.actor != Actor::CONSENSUS;
+        if is_plain && !self.superseded.contains(put.request) {
             self.superseded.insert(put.request, self.superseded.next_generation());
             self.superseded.bound();
         }
