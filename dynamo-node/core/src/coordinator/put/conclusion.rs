@@ -111,7 +111,7 @@ impl Put {
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())), ending);
                 }
                 Some(SecondRound::Never { is_merged, .. }) if self.may_lose(is_merged) => {
-                    self.answer(cx, view)
+                    self.answer(cx, view);
                 }
                 Some(SecondRound::Never { failure, .. }) => {
                     self.respond(cx, view, Err(failure.unwrap_or_else(|| self.unknown())), Ending::Overtaken);
