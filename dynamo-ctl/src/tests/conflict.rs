@@ -21,7 +21,7 @@ use crate::tests::fake::FakeCluster;
 use crate::tests::siblings;
 
 /// A cluster of two members that own all partitions.
-fn two_members() -> FakeCluster {
+pub(super) fn two_members() -> FakeCluster {
     let fixture = FakeCluster::new();
     fixture.with(|fake| {
         fake.view.nodes.truncate(2);
@@ -67,7 +67,7 @@ fn index(fixture: &FakeCluster, both: &[&str], second: &str) {
 type Log = Arc<Mutex<Vec<Put>>>;
 
 /// Serves `keys`, and records puts. Each put reports `siblings_left` siblings.
-fn keys(fixture: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
+pub(super) fn keys(fixture: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
     let mut known: BTreeMap<String, Got> =
         keys.iter().map(|(key, values)| ((*key).to_owned(), siblings::got(values))).collect();
     let written = Log::default();
@@ -180,33 +180,6 @@ async fn conflict_list_is_partial_without_any_owner() {
     assert_eq!((none.code, none.out.as_str()), (3, ""), "{none:?}");
     assert!(none.err.contains("8 of 8 partitions missing"), "{none:?}");
     assert_eq!(fixture.run("conflict stats").await.code, 3);
-}
-
-#[tokio::test]
-async fn show_and_diff_work_without_tracing() {
-    let fixture = two_members();
-    keys(
-        &fixture,
-        &[("cart", &[Some(br#"["milk"]"#), Some(br#"["milk","eggs"]"#)]), ("one", &[Some(b"x")])],
-        1,
-    );
-    let shown = fixture.run("conflict show cart").await;
-    assert_eq!(shown.code, 0, "{shown:?}");
-    assert!(shown.out.starts_with("default/cart: 2 siblings since 2026-11-22T12:00:02Z"), "{shown:?}");
-    assert!(shown.out.contains("clock [(node-1, 1), (node-2, 1)]\n"), "{shown:?}");
-    assert!(shown.err.contains("cannot determine which replicas have each sibling"), "{shown:?}");
-    let json = fixture.run("conflict show cart -o json").await.json();
-    assert_eq!((&json["cause"], &json["holdings"]), (&"concurrent-clients".into(), &serde_json::Value::Null));
-    assert_eq!(json["items"][1]["dot"]["node"], "node-2");
-
-    let diff = fixture.run("conflict diff cart").await;
-    assert_eq!(diff.out, "sibling 1 -> 2, as json: 1 difference\n+ /1  \"eggs\"\n", "{diff:?}");
-    let lines = fixture.run("conflict diff cart 2 1 -o jsonl").await;
-    assert!(lines.out.lines().nth(1).unwrap().contains(r#""change":"removed""#), "{lines:?}");
-    assert_eq!(fixture.run("conflict diff cart 1 3").await.code, 4);
-    assert_eq!(fixture.run("conflict diff one").await.code, 4);
-    assert_eq!(fixture.run("conflict show one").await.code, 0);
-    assert_eq!(fixture.run("conflict show nothing").await.code, 4);
 }
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 mod bucket;
 mod conflict;
+mod conflict_show;
 #[cfg(test)]
 pub(crate) mod fake;
 mod hint;

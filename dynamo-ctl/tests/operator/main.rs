@@ -6,6 +6,7 @@
 
 mod backup;
 mod conflict;
+mod conflict_show;
 mod data;
 mod man_pages;
 mod rebalance;

@@ -2,6 +2,7 @@
 
 mod bulk;
 mod causes;
+mod show;
 mod values;
 
 use std::collections::BTreeMap;
