@@ -391,7 +391,7 @@ mod tests {
     fn got(values: &[Option<&[u8]>]) -> Got {
         let siblings = (1..).zip(values).map(|(counter, value)| sibling(*value, counter)).collect();
         let clock = vec![ClockEntry { actor: 0xa, node: None, counter: values.len() as u64, wall_ms: 0 }];
-        Got { context: Context::new("seen").unwrap(), siblings, clock, replicas: 2 }
+        Got { context: Context::new("seen").unwrap(), siblings, clock, replicas: 2, ancestors: Vec::new() }
     }
 
     /// Returns the command's standard output and result.

@@ -346,6 +346,7 @@ pub(crate) mod tests {
             siblings: Vec::new(),
             clock: Vec::new(),
             replicas: 2,
+            ancestors: Vec::new(),
         };
         Trace {
             coordinator: NodeId(1),

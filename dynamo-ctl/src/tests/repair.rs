@@ -200,6 +200,7 @@ fn store(fixture: &FakeCluster) {
                     siblings,
                     clock: Vec::new(),
                     replicas: 2,
+                    ancestors: Vec::new(),
                 }))
             }
             Verb::Put(put) if put.context.is_some() => Err(Failure::ContextForged),

@@ -33,6 +33,7 @@ pub(crate) fn got(values: &[Option<&[u8]>]) -> Got {
         siblings: (1..).zip(values.iter().copied()).map(sibling).collect(),
         clock: (1..=values.len() as u64).map(dot).collect(),
         replicas: 2,
+        ancestors: Vec::new(),
     }
 }
 

@@ -146,7 +146,7 @@ pub use dynamo_types::key::{Key, KeyLength, Value};
 pub use dynamo_types::level::Durability;
 pub use dynamo_types::map::ConflictPolicy;
 pub use dynamo_types::token::PartitionId;
-pub use dynamo_types::wire::client::{ClockEntry, Got, Sibling, Written};
+pub use dynamo_types::wire::client::{Ancestor, ClockEntry, Got, Sibling, Written};
 pub use dynamo_types::wire::conflict::Circumstances;
 pub use dynamo_types::wire::types::DataType;
 pub use dynamo_types::wire::update::{OperationError, Precondition, Version};

@@ -7,6 +7,7 @@ use crate::id::{BucketId, NodeId};
 use crate::key::{Key, Value};
 use crate::level::Durability;
 use crate::map::ConflictPolicy;
+use crate::protocol::InfoSince;
 use crate::wire::conflict::Circumstances;
 
 /// Reads one key.
@@ -60,6 +61,30 @@ pub struct Got {
     pub clock: Vec<ClockEntry>,
     /// The number of replicas that counted towards the quorum.
     pub replicas: u8,
+    /// The common ancestors of the siblings. Empty unless they conflict.
+    #[serde(with = "InfoSince::<8>")]
+    pub ancestors: Vec<Ancestor>,
+}
+
+/// The newest version that the writers of two siblings had both seen: the base of a three-way merge.
+///
+/// A pair of siblings has at most one. It has none if that version was not kept, or is not unique.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ancestor {
+    /// The value of that version.
+    pub value: Value,
+    /// When it was written, in Unix milliseconds.
+    pub wall_ms: u64,
+    /// The pairs of siblings whose ancestor it is, as indices into the list of siblings, the lower one first.
+    pub pairs: Vec<(usize, usize)>,
+}
+
+impl Ancestor {
+    /// The ancestor of the siblings with these two indices, in either order.
+    pub fn of(ancestors: &[Self], one: usize, other: usize) -> Option<&Self> {
+        let pair = (one.min(other), one.max(other));
+        ancestors.iter().find(|ancestor| ancestor.pairs.contains(&pair))
+    }
 }
 
 /// One version of a key.

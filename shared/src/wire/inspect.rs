@@ -2,11 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::client::{ClockEntry, Sibling};
+use super::client::{Ancestor, ClockEntry, Sibling};
 use super::types::DataType;
 use super::update::Contents;
 use crate::id::NodeId;
 use crate::key::Value;
+use crate::protocol::InfoSince;
 
 /// A counter with this many totals should be compacted: each node incarnation that increments it leaves one.
 pub const COUNTER_TOTALS_WARNING: usize = 256;
@@ -67,6 +68,10 @@ pub struct Stored {
     pub clock: Vec<ClockEntry>,
     /// The size of the encoded record.
     pub bytes: u64,
+    /// The common ancestors of the unexpired versions in `base`. Only [`Inspection::merged`] has any, because a replica's
+    /// conflict may be resolved already.
+    #[serde(with = "InfoSince::<8>")]
+    pub ancestors: Vec<Ancestor>,
 }
 
 /// One entry of a typed key, with the write that made it.

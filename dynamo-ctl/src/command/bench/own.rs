@@ -79,7 +79,10 @@ mod tests {
         };
         let siblings = values.iter().copied().map(sibling).collect();
         let context = Context::new("seen").unwrap();
-        is_foreign(&Got { siblings, context, clock: Vec::new(), replicas: 2 }, shortest)
+        is_foreign(
+            &Got { siblings, context, clock: Vec::new(), replicas: 2, ancestors: Vec::new() },
+            shortest,
+        )
     }
 
     #[test]

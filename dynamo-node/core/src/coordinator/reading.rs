@@ -43,7 +43,7 @@ pub(crate) fn get_response(
     let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
     let context = context::seal(&view.metadata.secret, row.token(), record.past())
         .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
-    Ok(Got { context, siblings, clock, replicas })
+    Ok(Got { context, siblings, clock, replicas, ancestors: Vec::new() })
 }
 
 /// The unexpired siblings of a record, or the synthetic sibling of a typed key.

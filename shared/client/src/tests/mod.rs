@@ -62,7 +62,7 @@ fn got(values: &[&str]) -> Answer {
         circumstances: Circumstances::default(),
     };
     let siblings = (1..).zip(values).map(sibling).collect();
-    Answer::Got(Got { context: context(), siblings, clock: Vec::new(), replicas: 2 })
+    Answer::Got(Got { context: context(), siblings, clock: Vec::new(), replicas: 2, ancestors: Vec::new() })
 }
 
 fn quorum_not_met() -> Failure {
