@@ -103,15 +103,15 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     } else {
         tokio::runtime::Builder::new_current_thread()
     };
-    let Ok(runtime) = runtime.enable_all().build() else {
+    let interrupt = app.interrupt.clone();
+    let (Ok(runtime), Ok(must_exit)) = (runtime.enable_all().build(), interrupt.watch()) else {
         app.output.problem(&Problem::new(Exit::Other, "runtime", "cannot start the I/O runtime"));
         return Exit::Other.code().into();
     };
-    let interrupt = app.interrupt.clone();
     let exit = runtime.block_on(async {
         let exit = tokio::select! {
             done = invocation.run(&mut app) => done,
-            () = interrupt.wait_for_exit() => Ok(Exit::Interrupted),
+            () = must_exit => Ok(Exit::Interrupted),
         };
         if let (Ok(Exit::Interrupted), Some(word)) = (&exit, app.if_interrupted.take()) {
             app.output.interrupted(&word);

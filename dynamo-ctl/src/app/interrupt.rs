@@ -2,12 +2,17 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+use std::{io, process, thread};
 
 use futures_util::future::OptionFuture;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use crate::exit::Exit;
+
+/// How long a command that is computing or blocked may take to notice that it must exit.
+const GRACE: Duration = Duration::from_secs(1);
 
 /// Signal state shared between the main loop and a command that shuts down gracefully. Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -32,19 +37,49 @@ impl Interrupt {
 
     /// Waits for the Ctrl-C that ends the program: the first, or the second where a command handles the first.
     pub async fn wait_for_exit(&self) {
-        let mut int = signal(SignalKind::interrupt()).ok();
-        let mut term = signal(SignalKind::terminate()).ok();
-        self.next_signal(&mut int, &mut term).await;
+        self.deciding_signal(&mut Signals::new()).await;
+    }
+
+    /// Watches for signals in another thread, so that they also end a command that never yields.
+    ///
+    /// The result completes when the program must exit. If it is not dropped soon after that, the thread ends the process.
+    pub(crate) fn watch(&self) -> io::Result<impl Future<Output = ()> + use<>> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let mut signals = runtime.block_on(async { Signals::new() });
+        let (must_exit, receiver) = oneshot::channel();
+        let (mut is_running, running) = oneshot::channel::<()>();
+        let interrupt = self.clone();
+        thread::Builder::new().name("signals".to_owned()).spawn(move || {
+            runtime.block_on(async {
+                interrupt.deciding_signal(&mut signals).await;
+                let _ = must_exit.send(());
+                tokio::select! {
+                    biased;
+                    () = is_running.closed() => return,
+                    () = interrupt.next_signal(&mut signals) => {}
+                    () = tokio::time::sleep(GRACE) => {}
+                }
+                process::exit(interrupt.exit().code().into());
+            });
+        })?;
+        Ok(async move {
+            let _running = running;
+            let _ = receiver.await;
+        })
+    }
+
+    async fn deciding_signal(&self, signals: &mut Signals) {
+        self.next_signal(signals).await;
         if self.is_handled.load(Relaxed) {
             self.signalled.send_replace(true);
-            self.next_signal(&mut int, &mut term).await;
+            self.next_signal(signals).await;
         }
     }
 
-    async fn next_signal(&self, int: &mut Option<Signal>, term: &mut Option<Signal>) {
+    async fn next_signal(&self, signals: &mut Signals) {
         tokio::select! {
-            () = next(int) => {}
-            () = next(term) => self.is_term.store(true, Relaxed),
+            () = next(&mut signals.int) => {}
+            () = next(&mut signals.term) => self.is_term.store(true, Relaxed),
         }
     }
 
@@ -57,6 +92,17 @@ impl Interrupt {
     #[cfg(test)]
     pub(crate) fn trigger(&self) {
         self.signalled.send_replace(true);
+    }
+}
+
+struct Signals {
+    int: Option<Signal>,
+    term: Option<Signal>,
+}
+
+impl Signals {
+    fn new() -> Self {
+        Self { int: signal(SignalKind::interrupt()).ok(), term: signal(SignalKind::terminate()).ok() }
     }
 }
 
