@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use dynamo_ops::{ConflictStream, KnownConflict, Observer, poll};
 use dynamo_types::wire::conflict::ConflictsAsked;
+use futures_util::{StreamExt, stream};
 
 use crate::app::Origin;
 use crate::cluster::buckets::known;
@@ -17,6 +18,9 @@ const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum node names in one message.
 const NAMES_SHOWN_MAX: usize = 5;
+
+/// How many buckets are checked for conflicts at a time.
+const PROBE_CONCURRENCY: usize = 32;
 
 /// Queries the conflict indexes of all members.
 pub(crate) struct Surveyor {
@@ -63,6 +67,19 @@ impl Surveyor {
         Ok(known(&self.map, name)?.0)
     }
 
+    /// The buckets in which this key has siblings.
+    async fn buckets_with(&self, key: &[u8]) -> Vec<Name> {
+        let mut survey = self.survey(&ConflictsAsked { prefix: key.to_vec(), ..ConflictsAsked::all() });
+        let mut names = Vec::new();
+        while let Some(found) = survey.next().await {
+            if found.key.as_bytes() == key {
+                names.extend(self.map.buckets.get(&found.bucket).map(|bucket| bucket.name.clone()));
+            }
+        }
+        names.sort_unstable();
+        names
+    }
+
     /// Starts a query of all members, with a shorter timeout for those that their peers consider down.
     pub(crate) fn survey(&self, query: &ConflictsAsked) -> Survey<'_> {
         let liveness = |node: NodeId| self.view.as_ref().and_then(|view| poll::liveness(view, node));
@@ -84,6 +101,35 @@ pub(crate) async fn any_in(app: &mut App, bucket: BucketId) -> Result<bool, Stop
     let Some(UnreachableNode { name, why }) = survey.end().silent.pop() else { return Ok(false) };
     let problem = Problem::refused(format!("cannot check {name} for siblings; nothing was changed"));
     Err(problem.because(why).with_hint("retry when all nodes are up, or raise --timeout").into())
+}
+
+/// The buckets, other than that of the query, in which it finds a conflict.
+pub(crate) async fn other_buckets(surveyor: &Surveyor, query: &ConflictsAsked) -> Vec<Name> {
+    let others = surveyor.map.buckets.iter().filter(|(id, _)| Some(**id) != query.bucket);
+    let probes = others.map(|(id, bucket)| async move {
+        let query = ConflictsAsked { bucket: Some(*id), ..query.clone() };
+        surveyor.survey(&query).next().await.map(|_| bucket.name.clone())
+    });
+    stream::iter(probes).buffered(PROBE_CONCURRENCY).filter_map(std::future::ready).collect().await
+}
+
+/// Says where a key that `bucket` lacks has siblings. It also tries the key as `BUCKET/KEY`.
+pub(crate) async fn not_found_hint(app: &mut App, bucket: &Name, key: &Key) -> Option<String> {
+    let surveyor = Surveyor::new(app).await.ok()?;
+    let mut names = surveyor.buckets_with(key.as_bytes()).await;
+    names.retain(|name| name != bucket);
+    if let Some(name) = names.first() {
+        return Some(format!(
+            "it has siblings in {}; use --bucket {name}",
+            join_truncated(&names, NAMES_SHOWN_MAX)
+        ));
+    }
+    let (name, rest) = str::from_utf8(key.as_bytes()).ok()?.split_once('/')?;
+    let is_there = surveyor.buckets_with(rest.as_bytes()).await.iter().any(|other| other.as_str() == name);
+    is_there.then(|| {
+        let rest = preview(rest.as_bytes(), 80);
+        format!("`{rest}` has siblings in {name}; give that key, and --bucket {name}")
+    })
 }
 
 fn members(map: &ClusterMap) -> (Vec<NodeId>, Vec<SocketAddr>) {

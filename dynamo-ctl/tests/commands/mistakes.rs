@@ -84,6 +84,12 @@ fn conflicts_in_other_buckets_are_not_hidden() {
     run(&lab, &["bucket set carts", "put -b carts cart:7 a", "put -b carts cart:7 b"]);
     assert!(ctl(&lab, 0, "conflict list").text().contains("cart:7"));
     assert!(ctl(&lab, 0, "conflict list -b default").text().starts_with("no conflicts in bucket default"));
+    for line in ["show cart:7", "show carts/cart:7", "diff cart:7"] {
+        let hint = ctl(&lab, 4, &format!("conflict {line}")).stderr;
+        assert!(hint.contains("has siblings in carts") && hint.contains("--bucket carts"), "{hint}");
+    }
+    assert!(!ctl(&lab, 4, "conflict show cart").stderr.contains("hint"));
+    assert_eq!(ctl(&lab, 0, "conflict list --jq '.other_buckets[]'").text(), "carts\n");
     // A script that resolves what is listed must not reach further buckets.
     for format in ["name", "json", "jsonl", "csv"] {
         let listed = ctl(&lab, 0, &format!("conflict list -o {format}"));

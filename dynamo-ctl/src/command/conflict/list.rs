@@ -1,17 +1,15 @@
 //! `conflict list`: the keys that have siblings.
 
 use dynamo_types::wire::conflict::ConflictsAsked;
-use futures_util::{StreamExt, stream};
 
 use super::filters::Filters;
 use crate::args::data_args::{KeyLines, continuation_flags};
-use crate::cluster::conflicts::{Survey, Surveyor};
+use crate::cluster::conflicts::{Survey, Surveyor, other_buckets};
 use crate::output::Format;
 use crate::prelude::*;
 use crate::schema::conflict::ConflictForm;
 
-/// How many other buckets are checked for conflicts at a time.
-const PROBE_CONCURRENCY: usize = 32;
+const BUCKETS_SHOWN_MAX: usize = 5;
 
 /// List keys that have siblings.
 ///
@@ -19,7 +17,8 @@ const PROBE_CONCURRENCY: usize = 32;
 /// shows how many replicas report a conflict; one is enough to list it.
 ///
 /// Without --bucket, the table covers all buckets, like `conflict stats`. Other formats may feed commands that
-/// change keys, so they cover only `default` unless --all-buckets is given, and warn of conflicts elsewhere.
+/// change keys, so they cover only `default` unless --all-buckets is given. A note names
+/// the other buckets with conflicts, and so does the JSON field `other_buckets`.
 ///
 /// Keys are listed in token order unless --sort-by is given; --limit applies after sorting. If no replica of
 /// a partition responds, lists the rest and exits 3.
@@ -52,6 +51,8 @@ struct ConflictsHead {
     has_more: bool,
     partitions_missing: u32,
     nodes_missing: Vec<String>,
+    /// The buckets with matching conflicts that are left out because no bucket was chosen.
+    other_buckets: Vec<Name>,
 }
 
 impl Subcommand for ConflictList {
@@ -63,7 +64,6 @@ impl Subcommand for ConflictList {
         "dynamo-ctl conflict list --prefix cart: --siblings-min 3 -o wide",
         "dynamo-ctl conflict list -b default -o name -0 | xargs -0 -n1 dynamo-ctl conflict show -b default --",
         "dynamo-ctl conflict list --all-buckets --jq '.items | length'",
-        "dynamo-ctl conflict list -A -o jsonl | dynamo-ctl conflict resolve --from - --format jsonl --newest --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -78,35 +78,26 @@ impl Subcommand for ConflictList {
         let now_ms = now_ms();
         let after = self.after(&surveyor)?;
         let query = ConflictsAsked { after, ..self.filters.query(bucket, now_ms)? };
-        if self.bucket.is_none() && bucket.is_some() && self.after.is_none() {
-            note_other_buckets(&surveyor, &query, &mut app.output).await;
+        let is_scope_implicit = self.bucket.is_none() && bucket.is_some() && self.after.is_none();
+        let others = if is_scope_implicit { other_buckets(&surveyor, &query).await } else { Vec::new() };
+        if !others.is_empty() {
+            let (noun, verb) = if others.len() == 1 { ("bucket", "has") } else { ("buckets", "have") };
+            app.output.note(&format!(
+                "listing only bucket default, but {noun} {} {verb} conflicts; use --bucket or --all-buckets",
+                join_truncated(&others, BUCKETS_SHOWN_MAX)
+            ));
         }
         let mut survey = surveyor.survey(&query);
         let mut keys = KeyLines::new(self.filters.key_encoding, self.null);
         let format = app.output.format();
         let is_sorted = app.output.shape.sort_by.is_some();
         if format != Format::Jsonl && (format != Format::Name || is_sorted) {
-            return self.collect(survey, &mut app.output, now_ms, keys).await;
+            return self.collect(survey, &mut app.output, now_ms, keys, others).await;
         }
         self.print_streaming(&mut survey, &mut app.output, now_ms, &mut keys).await?;
         let exit = survey.end().report(&mut app.output)?;
         keys.end()?;
         Ok(exit)
-    }
-}
-
-/// Warns if a bucket other than the listed one has matching conflicts.
-async fn note_other_buckets(surveyor: &Surveyor, listed: &ConflictsAsked, output: &mut Output) {
-    let others = surveyor.map.buckets.iter().filter(|(id, _)| Some(**id) != listed.bucket);
-    let probes = others.map(|(id, bucket)| async move {
-        let query = ConflictsAsked { bucket: Some(*id), ..listed.clone() };
-        surveyor.survey(&query).next().await.map(|_| &bucket.name)
-    });
-    let mut found = stream::iter(probes).buffer_unordered(PROBE_CONCURRENCY).filter_map(std::future::ready);
-    if let Some(name) = found.next().await {
-        output.note(&format!(
-            "listing only bucket default, but bucket {name} has conflicts; use --bucket or --all-buckets"
-        ));
     }
 }
 
@@ -162,6 +153,7 @@ impl ConflictList {
         output: &mut Output,
         now_ms: u64,
         mut keys: KeyLines,
+        other_buckets: Vec<Name>,
     ) -> Result<Exit, Stop> {
         let limit = usize::try_from(self.limit.unwrap_or(u64::MAX)).unwrap_or(usize::MAX);
         let is_sorted = output.shape.sort_by.is_some();
@@ -180,6 +172,7 @@ impl ConflictList {
             has_more,
             partitions_missing: coverage.missing,
             nodes_missing: coverage.unreachable_names(),
+            other_buckets,
         };
         // --after can resume only a list in token order.
         let last = if has_more && !is_sorted { items.last().cloned() } else { None };

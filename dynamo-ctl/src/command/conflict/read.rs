@@ -7,6 +7,8 @@ use dynamo_ops::trace;
 use dynamo_types::wire::client::{ClockEntry, Got};
 use dynamo_types::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
+use crate::cluster::conflicts::not_found_hint;
+use crate::data::read::not_found;
 use crate::prelude::*;
 use crate::schema::sibling::SiblingForm;
 
@@ -39,6 +41,11 @@ pub(super) async fn traced(
     let got = client.get_any(bucket, key, options).await?;
     output.note(&format!("cannot determine which replicas have each sibling: {why}"));
     Ok(TracedRead { got, holdings: None })
+}
+
+/// The error for a key that has no value. It names the bucket in which the key has siblings, if there is one.
+pub(super) async fn missing(app: &mut App, bucket: &Name, key: &Key) -> Problem {
+    Problem { hint: not_found_hint(app, bucket, key).await, ..not_found(key, bucket) }
 }
 
 /// Extracts each replica's dots from a trace. If a replica responded twice, its last response wins.

@@ -8,12 +8,12 @@ mod text;
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::{Got, Sibling};
 
-use super::gzip;
 use super::json::Json;
 use super::view::{Kind, ValueFormat, is_structured};
+use super::{gzip, read};
 use crate::args::data_args::{Place, ReadArgs};
 use crate::command::conflict::diff::difference::{Change, Difference};
-use crate::data::read::{chosen, not_found};
+use crate::data::read::chosen;
 use crate::prelude::*;
 use crate::text::is_terminal_safe;
 
@@ -72,7 +72,7 @@ impl Subcommand for ConflictDiff {
         let options = self.read.options(app);
         let got = client.get_any(&self.place.bucket, &key, &options).await?;
         if got.siblings.is_empty() {
-            return Err(not_found(&key, &self.place.bucket).into());
+            return Err(read::missing(app, &self.place.bucket, &key).await.into());
         }
         if let Some(data_type) = dynamo_client::DataType::of(&got) {
             let error = format!("nothing to compare: the key is a {data_type}, and has no siblings");

@@ -18,7 +18,6 @@ use super::prose::{self, fill};
 use super::read::{self, TracedRead};
 use super::view::{HEX_WIDTH_MIN, Kind, Rendered, ValueFormat};
 use crate::args::data_args::{KeyLocation, Place, ReadArgs};
-use crate::data::read::not_found;
 use crate::output::terminal_columns;
 use crate::prelude::*;
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
@@ -110,7 +109,7 @@ impl Subcommand for ConflictShow {
         let options = self.read.options(app);
         let reading = read::traced(&client, &self.place.bucket, &key, &options, &mut app.output).await?;
         if reading.got.siblings.is_empty() {
-            return Err(not_found(&key, &self.place.bucket).into());
+            return Err(read::missing(app, &self.place.bucket, &key).await.into());
         }
         let location = KeyLocation::of(&client, &self.place.bucket, &key)?;
         let map = client.map();
