@@ -12,7 +12,7 @@ use dynamo_types::context::Context;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::RequestId;
 use dynamo_types::key::Value;
-use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::client::{Ancestry, Get, Put};
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
 use dynamo_types::wire::update::{Convergent, Expiry, Operation, SetCondition, Update};
 
@@ -116,6 +116,7 @@ impl Sent {
                     strict: None,
                     durability: None,
                     time_to_live_ms: None,
+                    ancestry: Ancestry::Context,
                 });
             }
             Kind::Del => Operation::Delete,

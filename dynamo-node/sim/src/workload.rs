@@ -18,7 +18,7 @@ use dynamo_types::key::{Key, Value};
 use dynamo_types::level::Durability;
 use dynamo_types::sent_once::SentOnce;
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::client::{Ancestry, Get, Got, Put, Written};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
 
 use crate::administrators::Tuning;
@@ -230,8 +230,17 @@ impl Workload {
                 let w = quorum;
                 let strict = job.strict;
                 let durability = *durability;
-                let put =
-                    Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: *ttl_ms };
+                let put = Put {
+                    bucket,
+                    key,
+                    value,
+                    context,
+                    w,
+                    strict,
+                    durability,
+                    time_to_live_ms: *ttl_ms,
+                    ancestry: Ancestry::Context,
+                };
                 (OperationId::Write(write), Verb::Put(put))
             }
         };

@@ -8,7 +8,7 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, RequestId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::wire;
-use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::client::{Ancestry, Get, Got, Put, Written};
 use dynamo_types::wire::rpc::{Answer, Options, Request, Response, Verb};
 use dynamo_types::wire::update::Contents;
 use tokio::time::Instant;
@@ -63,6 +63,7 @@ impl NodeClient {
             strict: None,
             durability: None,
             time_to_live_ms: None,
+            ancestry: Ancestry::Context,
         };
         match self.ask(Verb::Put(put)).await? {
             Answer::Written(written) => Ok(written),

@@ -22,7 +22,7 @@ use dynamo_types::level::Durability;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::Partitions;
 use dynamo_types::wire::admin::{AdminResult, Init, InitMember};
-use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::client::{Ancestry, Get, Got, Put, Written};
 use dynamo_types::wire::control::{self, Query, QueryResult, Report};
 use dynamo_types::wire::envelope::{encode_command, encode_query};
 use dynamo_types::wire::node::NodeReport;
@@ -472,5 +472,15 @@ pub(crate) fn put(bucket: BucketId, of: &str, value: Option<&str>, context: Opti
     let strict = None;
     let durability = None;
     let time_to_live_ms = None;
-    Put { bucket, key: key(of), value, context, w, strict, durability, time_to_live_ms }
+    Put {
+        bucket,
+        key: key(of),
+        value,
+        context,
+        w,
+        strict,
+        durability,
+        time_to_live_ms,
+        ancestry: Ancestry::Context,
+    }
 }

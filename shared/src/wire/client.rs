@@ -42,6 +42,32 @@ pub struct Put {
     pub durability: Option<Durability>,
     /// The TTL in milliseconds. Zero means no expiry, and `None` the bucket's default.
     pub time_to_live_ms: Option<u64>,
+    /// What the value was derived from, for finding the [`Ancestor`] of a conflict.
+    #[serde(with = "InfoSince::<8>")]
+    pub ancestry: Ancestry,
+}
+
+/// What the value of a [`Put`] was derived from.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Ancestry {
+    /// The versions that its context covers.
+    #[default]
+    Context,
+    /// Something else, such as a backup. It has no common ancestor with any other sibling.
+    Unknown,
+    /// The ancestor that it had in a backup or an export.
+    Restored(Box<RestoredAncestor>),
+}
+
+/// The ancestor of every pair in a group of restored siblings. The put of each of them carries it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestoredAncestor {
+    /// Identifies the group, for example by a hash of its siblings.
+    pub group: u64,
+    /// As in [`Ancestor`].
+    pub value: Value,
+    /// As in [`Ancestor`].
+    pub wall_ms: u64,
 }
 
 /// Maximum number of partitions that one page of a listing covers.
@@ -64,6 +90,14 @@ pub struct Got {
     /// The common ancestors of the siblings. Empty unless they conflict.
     #[serde(with = "InfoSince::<8>")]
     pub ancestors: Vec<Ancestor>,
+}
+
+impl Got {
+    /// The total size of its siblings and ancestors.
+    pub fn value_bytes(&self) -> usize {
+        let siblings = self.siblings.iter().flat_map(|sibling| &sibling.value);
+        siblings.chain(self.ancestors.iter().map(|ancestor| &ancestor.value)).map(Value::len).sum()
+    }
 }
 
 /// The newest version that the writers of two siblings had both seen: the base of a three-way merge.

@@ -5,7 +5,7 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::BucketId;
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ConflictPolicy;
-use dynamo_types::wire::client::{Got, Put, Sibling};
+use dynamo_types::wire::client::{Ancestry, Got, Put, Sibling};
 use dynamo_types::wire::rpc::{LATE_MS, Origin, Stamping};
 use dynamo_types::wire::update::Contents;
 pub use dynamo_types::wire::update::{Expiry, TtlCondition as Condition};
@@ -157,6 +157,16 @@ impl Mutation {
     /// the request must carry.
     pub fn into_put(self, bucket: BucketId, key: Key) -> Put {
         let Self { value, context, time_to_live_ms, .. } = self;
-        Put { bucket, key, value, context, w: None, strict: None, durability: None, time_to_live_ms }
+        Put {
+            bucket,
+            key,
+            value,
+            context,
+            w: None,
+            strict: None,
+            durability: None,
+            time_to_live_ms,
+            ancestry: Ancestry::Context,
+        }
     }
 }

@@ -14,7 +14,7 @@ use dynamo_types::map::ConflictPolicy;
 use dynamo_types::sent_once::SentOnce;
 use dynamo_types::token::Token;
 use dynamo_types::wire::admin::BucketExpects;
-use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::client::{Ancestry, Get, Put};
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Request, Verb};
 use dynamo_types::wire::settings::BucketConfigPatch;
@@ -126,6 +126,7 @@ impl Client {
                 strict: None,
                 durability: None,
                 time_to_live_ms: None,
+                ancestry: Ancestry::Context,
             }),
             Kind::Increment => {
                 Verb::Update(Update::new(bucket, key, vec![Operation::Increment(1)]).or_convergent())

@@ -4,7 +4,7 @@ use dynamo_core::record::row::Row;
 use dynamo_types::context::Context;
 use dynamo_types::id::BucketId;
 use dynamo_types::key::{Key, Value};
-use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::client::{Ancestry, Get, Put};
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::update::{
     self, Contents, Expiry, Output, Precondition, SetCondition, Update, Updated, Version,
@@ -158,6 +158,7 @@ impl KeyHistory {
                     strict,
                     durability: None,
                     time_to_live_ms: ttl_ms,
+                    ancestry: Ancestry::Context,
                 })
             }
             _ => {

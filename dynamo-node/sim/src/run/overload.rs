@@ -11,7 +11,7 @@ use dynamo_core::interface::input::Input;
 use dynamo_types::error::Failure;
 use dynamo_types::id::RequestId;
 use dynamo_types::key::{Key, Value};
-use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::client::{Ancestry, Get, Put};
 use dynamo_types::wire::rpc::{Answer, Request, Verb};
 use dynamo_types::wire::update::{Operation, Update};
 
@@ -194,6 +194,7 @@ fn verb(kind: Kind, key: Key) -> Verb {
             strict: None,
             durability: None,
             time_to_live_ms: None,
+            ancestry: Ancestry::Context,
         }),
     }
 }

@@ -9,7 +9,7 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, RequestId};
 use dynamo_types::key::Value;
 use dynamo_types::level::Durability;
-use dynamo_types::wire::client::{Get, Got, Put, Written};
+use dynamo_types::wire::client::{Ancestry, Get, Got, Put, Written};
 use dynamo_types::wire::control::{Query, Report};
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
@@ -213,5 +213,15 @@ impl NodeHandle<'_> {
 pub(super) fn put(bucket: BucketId, key: &str, value: Option<&str>, options: RequestOptions) -> Put {
     let RequestOptions { w, strict, durability, context, .. } = options;
     let value = value.map(|value| Value::from(value.to_owned()));
-    Put { bucket, key: key_of(key), value, context, w, strict, durability, time_to_live_ms: None }
+    Put {
+        bucket,
+        key: key_of(key),
+        value,
+        context,
+        w,
+        strict,
+        durability,
+        time_to_live_ms: None,
+        ancestry: Ancestry::Context,
+    }
 }

@@ -3,7 +3,7 @@
 use dynamo_core::record::row::Row;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::key::Value;
-use dynamo_types::wire::client::{Get, Got, Put};
+use dynamo_types::wire::client::{Ancestry, Get, Got, Put};
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::update::{Convergent, Operation, OperationError, Output, Update, Version};
 
@@ -50,6 +50,7 @@ impl Command {
                     strict,
                     durability: None,
                     time_to_live_ms: ttl_ms,
+                    ancestry: Ancestry::Context,
                 })
             }
             Self::Update { operations, is_convergent, version } => {

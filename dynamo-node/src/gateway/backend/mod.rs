@@ -18,7 +18,7 @@ use dynamo_types::key::Key;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::sent_once::SentOnce;
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::{Get, Got, Put, Sibling, Written};
+use dynamo_types::wire::client::{Ancestry, Get, Got, Put, Sibling, Written};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::usage::UsageReport;
@@ -89,6 +89,7 @@ impl Bucket {
             strict: None,
             durability: None,
             time_to_live_ms: None,
+            ancestry: Ancestry::Context,
         }
     }
 }

@@ -6,7 +6,7 @@ use dynamo_types::error::Failure;
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ClusterMap;
-use dynamo_types::wire::client::{Get, Put};
+use dynamo_types::wire::client::{Ancestry, Get, Put};
 use dynamo_types::wire::update::{Convergent, Operation, Precondition, TtlCondition, Update};
 
 use crate::client::{Client, in_ms};
@@ -54,6 +54,7 @@ impl Client {
             strict: options.strict,
             durability: options.durability,
             time_to_live_ms: options.time_to_live.map(in_ms),
+            ancestry: Ancestry::Context,
         };
         Ok((map, put))
     }
