@@ -125,7 +125,9 @@ mod fixture;
 mod host_port;
 #[doc(hidden)]
 pub mod internal;
+mod json;
 mod keys;
+pub mod merge;
 mod options;
 mod profile;
 mod request;

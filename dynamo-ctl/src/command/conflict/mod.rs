@@ -6,7 +6,6 @@ mod excerpt;
 pub(crate) mod filters;
 mod graph;
 mod gzip;
-mod json;
 mod list;
 mod prose;
 mod read;
@@ -16,6 +15,8 @@ mod stats;
 mod tracker;
 mod view;
 mod watch;
+
+use dynamo_client::internal::json;
 
 use crate::subcommand::{Entry, group, subcommand};
 

@@ -4,6 +4,7 @@
 
 mod build;
 mod channel;
+pub mod json;
 mod records;
 mod requests;
 
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dynamo_transport::Credentials;
+use dynamo_types::key::Value;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::rpc::{Options, Origin};
@@ -27,6 +29,7 @@ use crate::clock::now_us;
 pub use crate::error::{Attempt, AttemptError};
 use crate::error::{Attempts, ClientError};
 pub use crate::host_port::is_written_well;
+use crate::merge::Merge;
 use crate::profile::{Profile, ProfileError, Profiles, parse_toml};
 pub use crate::request::call::{any_type, deadline_after};
 
@@ -79,6 +82,19 @@ impl BatchWrite {
     #[must_use]
     pub fn with_first_owner(self, needs_first_owner: bool) -> Self {
         Self { needs_first_owner, ..self }
+    }
+}
+
+#[doc(hidden)]
+impl Merge {
+    /// The result for an editor, with markers around the undecided paths. JSON is indented. `None` for binary values.
+    pub fn draft(&self, marker_len: usize, label: impl Fn(usize) -> String) -> Option<String> {
+        self.write_draft(marker_len, &label)
+    }
+
+    /// Undoes the layout of a draft that has no markers left. Broken JSON is returned as it is.
+    pub fn value_of_draft(&self, edited: &[u8]) -> Value {
+        self.read_draft(edited)
     }
 }
 

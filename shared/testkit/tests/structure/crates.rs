@@ -54,7 +54,7 @@ fn the_client_names_its_exports_and_hides_only_internal() {
     let modules = modules("shared/client");
     let (root, others) = modules.split_first().unwrap();
     let public: Vec<_> = root.code.lines().filter(|line| line.starts_with("pub mod")).collect();
-    assert_eq!(public, ["pub mod internal;"]);
+    assert_eq!(public, ["pub mod internal;", "pub mod merge;"]);
     for export in root.code.split("pub use ").skip(1) {
         let (path, _) = export.split_once(';').unwrap();
         let (_, names) = path.rsplit_once("::").unwrap_or_default();

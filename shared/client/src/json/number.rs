@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Json;
 
 /// The significant digits and the exponent of a number. `None` for other text.
-pub(in crate::command::conflict) fn identity(text: &str) -> Option<String> {
+pub fn identity(text: &str) -> Option<String> {
     let (sign, unsigned) = text.strip_prefix('-').map_or(("", text), |rest| ("-", rest));
     if !unsigned.starts_with(|first: char| first.is_ascii_digit()) {
         return None;
@@ -23,10 +23,7 @@ pub(in crate::command::conflict) fn identity(text: &str) -> Option<String> {
 }
 
 /// Finds a number of the inputs that the output has only as the nearest double. Returns both.
-pub(in crate::command::conflict) fn find_rounded<'a>(
-    inputs: &[Json<'a>],
-    output: &Json<'a>,
-) -> Option<(&'a str, &'a str)> {
+pub fn find_rounded<'a>(inputs: &[Json<'a>], output: &Json<'a>) -> Option<(&'a str, &'a str)> {
     let written: BTreeMap<String, &str> =
         output.scalars().filter_map(|text| Some((identity(text)?, text))).collect();
     inputs.iter().flat_map(Json::scalars).find_map(|original| {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Field, Json};
 
 /// Names that usually identify an item, in lower case and best first.
-const ID_NAMES: [&str; 9] =
+pub(crate) const ID_NAMES: [&str; 9] =
     ["sku", "product_id", "productid", "item_id", "itemid", "id", "_id", "uuid", "key"];
 
 /// Names that often do.
@@ -13,26 +13,26 @@ const LABEL_NAMES: [&str; 5] = ["name", "product", "item", "title", "code"];
 
 impl Json<'_> {
     /// The value of an object's field, unless it is null.
-    pub(in crate::command::conflict) fn field(&self, name: &str) -> Option<&Self> {
+    pub fn field(&self, name: &str) -> Option<&Self> {
         let Self::Object(fields) = self else { return None };
         let value = &fields.iter().find(|field| field.name() == name)?.value;
         (!matches!(value, Self::Scalar("null"))).then_some(value)
     }
 
     /// Whether any object within it has this field.
-    pub(in crate::command::conflict) fn mentions(&self, name: &str) -> bool {
+    pub fn mentions(&self, name: &str) -> bool {
         self.descendants().any(|json| json.field(name).is_some())
     }
 
     /// Equal for items that agree in these fields. `None` if it has none of them.
-    pub(in crate::command::conflict) fn item_id(&self, names: &[String]) -> Option<Vec<Option<String>>> {
+    pub fn item_id(&self, names: &[String]) -> Option<Vec<Option<String>>> {
         let id: Vec<_> = names.iter().map(|name| self.field(name).map(Self::identity)).collect();
         id.iter().any(Option::is_some).then_some(id)
     }
 }
 
 /// Guesses which field identifies the items of these versions of an array. The guess never decides what is written.
-pub(in crate::command::conflict) fn identifying_field(arrays: &[&[Json<'_>]]) -> Option<String> {
+pub fn identifying_field(arrays: &[&[Json<'_>]]) -> Option<String> {
     let is_unique = |name: &str| {
         arrays.iter().all(|items| {
             let mut seen = BTreeSet::new();

@@ -2,107 +2,156 @@
 //!
 //! `serde_json::Value` would change all of these, and a stored value belongs to its application.
 
-pub(super) mod items;
-pub(super) mod number;
+pub mod items;
+pub mod number;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tokens;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use serde::de::Error;
 use serde_json::value::RawValue;
 
-pub(super) const BYTE_ORDER_MARK: &str = "\u{feff}";
+use self::tokens::Tokens;
+
+/// Some programs start a text with it.
+pub const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// Bounds the recursion over a tree.
 const DEPTH_MAX: usize = 128;
 
 /// A JSON value. `Display` writes it without whitespace.
 #[derive(Debug, Clone)]
-pub(super) enum Json<'a> {
+pub enum Json<'a> {
     /// A number, a quoted string, a boolean or null, as it was written.
     Scalar(&'a str),
+    /// Its elements.
     Array(Vec<Json<'a>>),
+    /// Its fields, in order.
     Object(Vec<Field<'a>>),
 }
 
+/// A field of an object.
 #[derive(Debug, Clone)]
-pub(super) struct Field<'a> {
+pub struct Field<'a> {
     /// The name as it was written, with its quotes.
     quoted: &'a str,
-    pub(super) value: Json<'a>,
+    /// Its value.
+    pub value: Json<'a>,
 }
 
 impl<'a> Field<'a> {
     /// The name, for messages and paths.
-    pub(super) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         serde_json::from_str(self.quoted).unwrap_or_else(|_| self.quoted.to_owned())
     }
 
     /// Equal for names that differ only in their escapes.
-    pub(super) fn identity(&self) -> Cow<'a, str> {
+    pub fn identity(&self) -> Cow<'a, str> {
         minimally_escaped(self.quoted)
     }
 }
 
 impl<'a> Json<'a> {
     /// Parses a value, after any byte order mark.
-    pub(super) fn parse(bytes: &'a [u8]) -> serde_json::Result<Self> {
-        let bytes = bytes.strip_prefix(BYTE_ORDER_MARK.as_bytes()).unwrap_or(bytes);
-        Self::of(serde_json::from_slice(bytes)?, 0)
+    pub fn parse(bytes: &'a [u8]) -> serde_json::Result<Self> {
+        validated(bytes).map(Self::of_valid)
     }
 
-    fn of(raw: &'a RawValue, depth: usize) -> serde_json::Result<Self> {
-        if depth > DEPTH_MAX {
-            return Err(Error::custom(format!("more than {DEPTH_MAX} levels of nesting")));
-        }
-        let text = raw.get();
-        let child = |raw| Self::of(raw, depth + 1);
-        if text.starts_with('[') {
-            let elements: Vec<&RawValue> = serde_json::from_str(text)?;
-            elements.into_iter().map(child).collect::<Result<_, _>>().map(Self::Array)
-        } else if text.starts_with('{') {
-            let fields = serde_json::Deserializer::from_str(text).deserialize_map(RawFields)?.into_iter();
-            let fields = fields.map(|(name, value)| Ok(Field { quoted: name.get(), value: child(value)? }));
-            fields.collect::<Result<_, _>>().map(Self::Object)
-        } else {
-            Ok(Self::Scalar(text))
+    /// The text must have been [`validated`].
+    pub(crate) fn of_valid(text: &'a str) -> Self {
+        let mut tokens = Tokens::new(text);
+        Self::read(tokens.next().unwrap_or_default(), &mut tokens)
+    }
+
+    fn read(first: &'a str, rest: &mut Tokens<'a>) -> Self {
+        let next_member = |rest: &mut Tokens<'a>| {
+            rest.find(|token| *token != ",").filter(|token| !matches!(*token, "]" | "}"))
+        };
+        match first {
+            "[" => {
+                let mut elements = Vec::new();
+                while let Some(token) = next_member(rest) {
+                    elements.push(Self::read(token, rest));
+                }
+                Self::Array(elements)
+            }
+            "{" => {
+                let mut fields = Vec::new();
+                while let Some(quoted) = next_member(rest) {
+                    let after_colon = rest.nth(1).unwrap_or_default();
+                    fields.push(Field { quoted, value: Self::read(after_colon, rest) });
+                }
+                Self::Object(fields)
+            }
+            scalar => Self::Scalar(scalar),
         }
     }
 
     /// Equal for values that differ only in notation, as when Python writes `1.0` and `"\u00e9"` for JavaScript's `1` and `"é"`.
-    pub(super) fn identity(&self) -> String {
+    pub fn identity(&self) -> String {
+        let mut text = String::new();
+        self.write_identity(&mut text);
+        text
+    }
+
+    fn write_identity(&self, text: &mut String) {
         match self {
-            Self::Scalar(text) => {
-                number::identity(text).unwrap_or_else(|| minimally_escaped(text).into_owned())
+            Self::Scalar(scalar) => {
+                text.push_str(
+                    &number::identity(scalar).map_or_else(|| minimally_escaped(scalar), Cow::Owned),
+                );
             }
             Self::Array(elements) => {
-                format!("[{}]", elements.iter().map(Self::identity).collect::<Vec<_>>().join(","))
+                text.push('[');
+                for (index, element) in elements.iter().enumerate() {
+                    text.push_str(comma(index));
+                    element.write_identity(text);
+                }
+                text.push(']');
             }
             Self::Object(fields) => {
-                let fields =
-                    sorted(fields).map(|field| format!("{}:{}", field.identity(), field.value.identity()));
-                format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
+                text.push('{');
+                for (index, field) in sorted(fields).enumerate() {
+                    text.extend([comma(index), &field.identity(), ":"]);
+                    field.value.write_identity(text);
+                }
+                text.push('}');
             }
         }
     }
 
     /// Indented text for people. Fields are sorted and escapes decoded, so that the values of different writers line up.
-    pub(super) fn pretty(&self) -> String {
-        let (open, children, close): (_, Vec<String>, _) = match self {
-            Self::Scalar(text) => return minimally_escaped(text).into_owned(),
-            Self::Array(elements) => ('[', elements.iter().map(Self::pretty).collect(), ']'),
+    pub fn pretty(&self) -> String {
+        let mut text = String::new();
+        self.write_pretty("\n", &mut text);
+        text
+    }
+
+    fn write_pretty(&self, new_line: &str, text: &mut String) {
+        let (open, members, close): (_, Vec<_>, _) = match self {
+            Self::Scalar(scalar) => return text.push_str(&minimally_escaped(scalar)),
+            Self::Array(elements) => ('[', elements.iter().map(|element| (None, element)).collect(), ']'),
             Self::Object(fields) => {
-                let line = |field: &Field<'_>| format!("{}: {}", field.identity(), field.value.pretty());
-                ('{', sorted(fields).map(line).collect(), '}')
+                ('{', sorted(fields).map(|field| (Some(field.identity()), &field.value)).collect(), '}')
             }
         };
-        if children.is_empty() {
-            return format!("{open}{close}");
+        let deeper = format!("{new_line}  ");
+        text.push(open);
+        for (index, (name, value)) in members.iter().enumerate() {
+            text.extend([comma(index), &deeper]);
+            if let Some(name) = name {
+                text.extend([name, ": "]);
+            }
+            value.write_pretty(&deeper, text);
         }
-        format!("{open}\n  {}\n{close}", children.join(",\n").replace('\n', "\n  "))
+        if !members.is_empty() {
+            text.push_str(new_line);
+        }
+        text.push(close);
     }
 
     /// This value and all values within it.
@@ -119,12 +168,13 @@ impl<'a> Json<'a> {
         })
     }
 
-    pub(super) fn scalars(&self) -> impl Iterator<Item = &'a str> {
+    /// All scalars within it.
+    pub fn scalars(&self) -> impl Iterator<Item = &'a str> {
         self.descendants().filter_map(|json| if let Self::Scalar(text) = json { Some(*text) } else { None })
     }
 
     /// Whether parsers agree on its fields and strings. They drop duplicate fields, and replace unpaired surrogates.
-    pub(super) fn is_interoperable(&self) -> bool {
+    pub fn is_interoperable(&self) -> bool {
         let is_unicode = |text: &str| !text.contains("\\u") || serde_json::from_str::<String>(text).is_ok();
         self.descendants().all(|json| match json {
             Self::Scalar(text) => is_unicode(text),
@@ -136,7 +186,7 @@ impl<'a> Json<'a> {
     }
 
     /// Converts it for machine output. If that would change it, the result is a string with its JSON text.
-    pub(super) fn to_output(&self) -> serde_json::Value {
+    pub fn to_output(&self) -> serde_json::Value {
         let text = self.to_string();
         let is_exact = |value: &serde_json::Value| {
             Json::parse(value.to_string().as_bytes())
@@ -146,8 +196,26 @@ impl<'a> Json<'a> {
     }
 }
 
+/// The text of a valid value, without the byte order mark and whitespace around it.
+pub(crate) fn validated(bytes: &[u8]) -> serde_json::Result<&str> {
+    let bytes = bytes.strip_prefix(BYTE_ORDER_MARK.as_bytes()).unwrap_or(bytes);
+    let text = serde_json::from_slice::<&RawValue>(bytes)?.get();
+    let mut tokens = Tokens::new(text);
+    while tokens.next().is_some() {
+        if tokens.depth() > DEPTH_MAX {
+            return Err(Error::custom(format!("more than {DEPTH_MAX} levels of nesting")));
+        }
+    }
+    Ok(text)
+}
+
+/// What precedes the member with this index.
+fn comma(index: usize) -> &'static str {
+    if index == 0 { "" } else { "," }
+}
+
 /// The first name that occurs twice.
-pub(super) fn duplicate(fields: &[Field<'_>]) -> Option<String> {
+pub fn duplicate(fields: &[Field<'_>]) -> Option<String> {
     let mut seen = BTreeSet::new();
     fields.iter().find(|field| !seen.insert(field.identity())).map(Field::name)
 }
@@ -160,14 +228,13 @@ fn sorted<'a, 'b>(fields: &'b [Field<'a>]) -> impl Iterator<Item = &'b Field<'a>
 }
 
 /// Rewrites a string with only the escapes that JSON requires.
-fn minimally_escaped(scalar: &str) -> Cow<'_, str> {
+pub(crate) fn minimally_escaped(scalar: &str) -> Cow<'_, str> {
     let decoded = scalar.contains('\\').then(|| serde_json::from_str::<serde_json::Value>(scalar));
     decoded.and_then(Result::ok).map_or(scalar.into(), |string| string.to_string().into())
 }
 
 impl fmt::Display for Json<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let comma = |index| if index == 0 { "" } else { "," };
         match self {
             Self::Scalar(text) => f.write_str(text),
             Self::Array(elements) => {
@@ -185,20 +252,5 @@ impl fmt::Display for Json<'_> {
                 f.write_str("}")
             }
         }
-    }
-}
-
-/// Splits an object into its names and values, without decoding them.
-struct RawFields;
-
-impl<'de> Visitor<'de> for RawFields {
-    type Value = Vec<(&'de RawValue, &'de RawValue)>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Self::Value, A::Error> {
-        std::iter::from_fn(|| object.next_entry().transpose()).collect()
     }
 }
