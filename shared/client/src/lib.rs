@@ -6,9 +6,11 @@
 //! # Reading and writing
 //!
 //! A get returns all concurrent versions of a key (its *siblings*) and a [`Context`]. A put with that context
-//! replaces those versions. [`Client::update`] does both, with a merge function.
+//! replaces those versions. [`Client::reconcile`] does both, with a merge function, and [`merge`] merges siblings three ways
+//! against their common ancestor. [`Client::update`] passes only the siblings to its function.
 //!
 //! ```no_run
+//! use dynamo_client::merge::Merge;
 //! use dynamo_client::{Client, GetOptions, Key, Profiles, PutOptions, UpdateOptions, Value};
 //!
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
@@ -19,20 +21,15 @@
 //! // Read the key, then replace the versions that were read.
 //! let got = client.get(&bucket, &key, &GetOptions::default()).await?;
 //! let seen = PutOptions { context: Some(got.context), ..PutOptions::default() };
-//! client.put(&bucket, &key, Value::from("milk"), &seen).await?;
+//! client.put(&bucket, &key, Value::from(r#"["milk"]"#), &seen).await?;
 //!
-//! // Read, merge and write in one call: the cart is the union of its siblings.
+//! // Read, merge and write in one call. An item that one client removed stays removed.
 //! let merged = client
-//!     .update(&bucket, &key, &UpdateOptions::default(), |siblings| {
-//!         let mut items: Vec<Vec<u8>> = siblings
-//!             .iter()
-//!             .filter_map(|sibling| sibling.value.as_ref())
-//!             .flat_map(|value| value.as_bytes().split(|byte| *byte == b'\n').map(<[u8]>::to_vec))
-//!             .chain([b"bread".to_vec()])
-//!             .collect();
-//!         items.sort();
-//!         items.dedup();
-//!         Some(Value::from(items.join(&b'\n')))
+//!     .reconcile(&bucket, &key, &UpdateOptions::default(), |got| {
+//!         let mut merge = Merge::of(&got);
+//!         // Where the changes contradict each other, the later one wins.
+//!         merge.prefer_newest(|_path| true);
+//!         merge.value().ok()?
 //!     })
 //!     .await?;
 //! assert!(merged.is_some());
