@@ -16,6 +16,7 @@ use crate::dump::collection::{self, FieldOut, noun};
 use crate::output::Format;
 use crate::prelude::*;
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
+use crate::schema::sibling::AncestorForm;
 use crate::stdio::ContextFile;
 use crate::text::is_terminal_safe;
 use crate::units::finite_expiry;
@@ -33,7 +34,8 @@ const BATCH_KEYS: usize = 64;
 /// A counter is printed as its number. A set or a map is printed as by `set members` or `map list`; --raw, which
 /// asks for a single value, then exits 5.
 ///
-/// With `-o` the output is a document that describes every sibling, or the one that `--sibling` names.
+/// With `-o` the output is a document that describes every sibling, or the one that `--sibling` names. In JSON,
+/// `ancestors` lists the common ancestors of a conflict, each with its pairs of siblings.
 ///
 /// With several keys, a newline follows each value, and `-o json` prints one document for each key. A key that cannot be
 /// printed, such as a missing one, is skipped and named on standard error. The first of those sets the exit status.
@@ -259,6 +261,7 @@ struct GetOutput {
     clock: Vec<ClockEntryForm>,
     #[serde(rename = "type")]
     data_type: &'static str,
+    ancestors: Vec<AncestorForm>,
     #[serde(skip)]
     shown_key: String,
     #[serde(skip)]
@@ -327,6 +330,7 @@ impl GetOutput {
             replicas: got.replicas,
             clock,
             data_type: DataType::of(got).unwrap_or(DataType::String).name(),
+            ancestors: AncestorForm::all(&got.ancestors),
             shown_key: preview(key.as_bytes(), 80),
             items,
         }
