@@ -10,7 +10,7 @@ use dynamo_client::{
 };
 use dynamo_types::error::Failure;
 use dynamo_types::map::ConflictPolicy;
-use dynamo_types::wire::client::Got;
+use dynamo_types::wire::client::{Ancestry, Got};
 use dynamo_types::wire::rpc::Origin;
 use futures_util::future::{join, join_all};
 
@@ -414,8 +414,14 @@ fn request(line: &Planned<'_>, write: &Write<'_>, options: &ImportOptions) -> Ba
     let could_replace =
         !write.replaces && line.got.siblings.iter().any(|found| found.dot.actor == CONSENSUS_ACTOR);
     let origin = write.origin.or_else(|| could_replace.then(|| Origin::new(now_ms(), line.target.policy)));
+    let is_conflict = line.work.siblings.len() > 1;
+    // The value does not descend from what the read returned, so that must not become its ancestor.
+    let ancestry = match &write.version.ancestor {
+        Some(ancestor) if is_conflict => Ancestry::Restored(ancestor.clone()),
+        _ => Ancestry::Unknown,
+    };
     // One coordinator sees all siblings of a key, and so enforces their limit.
-    request.with_origin(origin).with_first_owner(line.work.siblings.len() > 1)
+    request.with_origin(origin).with_ancestry(ancestry).with_first_owner(is_conflict)
 }
 
 /// Fails if one of the siblings was already there as a last-writer-wins value, and has displaced others.

@@ -191,6 +191,7 @@ mod tests {
             expires_ms: None,
             written_ms: None,
             conditions: None,
+            ancestor: None,
         };
         values.iter().map(wanted).collect()
     }
@@ -256,6 +257,7 @@ mod tests {
                 expires_ms,
                 written_ms: None,
                 conditions: None,
+                ancestor: None,
             }];
             Policy::Refuse.decide(&existing, &wanted, ConflictPolicy::Siblings)
         };

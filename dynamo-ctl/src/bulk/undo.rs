@@ -58,6 +58,7 @@ mod tests {
             expires_ms: None,
             written_ms: Some(ms),
             conditions: None,
+            ancestor: None,
         };
         let stored = |&(value, wall_ms): &Version| Sibling {
             wall_ms,

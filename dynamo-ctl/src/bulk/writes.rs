@@ -102,6 +102,7 @@ mod tests {
             expires_ms: None,
             written_ms,
             conditions: None,
+            ancestor: None,
         }
     }
 

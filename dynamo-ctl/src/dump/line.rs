@@ -9,8 +9,10 @@ use std::borrow::Cow;
 use bytes::Bytes;
 use dynamo_types::id::{Name, NotAName};
 use dynamo_types::key::Key;
+use dynamo_types::wire::client::{Got, Sibling};
 use serde::{Deserialize, Serialize};
 
+use crate::dump::ancestors;
 use crate::dump::collection::FieldsIn;
 use crate::dump::sibling::{ImportSibling, InputBytes, SiblingIn, SiblingOut};
 use crate::problem::SCHEMA;
@@ -60,6 +62,15 @@ pub struct RecordOut {
     pub bucket: Name,
     pub key: JsonBytes,
     pub siblings: Vec<SiblingOut>,
+}
+
+impl RecordOut {
+    /// Converts each sibling, and adds the ancestors of a conflict.
+    pub fn new(bucket: &Name, key: &Key, got: &Got, convert: impl Fn(&Sibling) -> SiblingOut) -> Self {
+        let mut siblings: Vec<_> = got.siblings.iter().map(convert).collect();
+        ancestors::record(got, &mut siblings);
+        Self { bucket: bucket.clone(), key: key.as_bytes().into(), siblings }
+    }
 }
 
 #[derive(Serialize)]
@@ -217,6 +228,7 @@ pub fn plain(
         expires_ms,
         written_ms: None,
         conditions: None,
+        ancestor: None,
     };
     Ok(Record { bucket, key, siblings: vec![sibling], replaced_by: None })
 }
@@ -237,7 +249,7 @@ impl RecordIn {
         let Self { data_type, value, members, fields, expires_ms, .. } = self;
         let has_own = data_type.is_some() || value.is_some() || members.is_some() || fields.is_some();
         let own = SiblingIn { data_type, value, members, fields, expires_ms, ..SiblingIn::default() };
-        let siblings = match (has_own.then_some(own), self.siblings) {
+        let mut siblings = match (has_own.then_some(own), self.siblings) {
             (Some(own), None) => vec![own],
             (None, Some(siblings)) if self.expires_ms.is_none() => siblings,
             (None, Some(_)) => return Err("with `siblings`, set expires_ms on each sibling".to_owned()),
@@ -248,7 +260,9 @@ impl RecordIn {
             return Err("`siblings` is empty".to_owned());
         }
         let key = Key::new(Bytes::from(self.key.into_bytes()?)).map_err(|error| error.to_string())?;
-        let siblings: Vec<_> = siblings.into_iter().map(SiblingIn::validate).collect::<Result<_, _>>()?;
+        let recorded = ancestors::take(&mut siblings);
+        let mut siblings: Vec<_> = siblings.into_iter().map(SiblingIn::validate).collect::<Result<_, _>>()?;
+        ancestors::assign(recorded, &mut siblings)?;
         if siblings.len() > 1 && siblings.iter().any(|sibling| sibling.collection.is_some()) {
             return Err("a set or a map cannot have siblings".to_owned());
         }
@@ -272,7 +286,7 @@ fn check_is_millis(expiry: u64) -> Result<(), String> {
 mod tests {
     use dynamo_types::key::Value;
     use dynamo_types::map::ConflictPolicy;
-    use dynamo_types::wire::client::{ClockEntry, Sibling};
+    use dynamo_types::wire::client::ClockEntry;
     use dynamo_types::wire::conflict::Circumstances;
     use dynamo_types::wire::types::Collection;
 
@@ -354,7 +368,8 @@ mod tests {
                 collection: None,
                 expires_ms: None,
                 written_ms: None,
-                conditions: None
+                conditions: None,
+                ancestor: None
             }]
         );
         assert_eq!(read(b" \t\r"), Ok(Line::Blank));

@@ -5,12 +5,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dynamo_types::key::Value;
 use dynamo_types::map::ClusterMap;
-use dynamo_types::wire::client::Sibling;
+use dynamo_types::wire::client::{RestoredAncestor, Sibling};
 use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::types::{Collection, DataType};
 use serde::{Deserialize, Serialize};
 
 use super::collection::{self, FieldOut, FieldsIn};
+use crate::schema::sibling::AncestorForm;
 use crate::text::JsonBytes;
 use crate::units::finite_expiry;
 
@@ -55,9 +56,25 @@ pub struct SiblingOut {
     written_ms: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     written_by: Option<String>,
-    /// Only in the file of `conflict resolve --save`.
+    /// Only for a conflict with an ancestor, and in the undo file of `conflict resolve`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    conditions: Option<Circumstances>,
+    pub(super) conditions: Option<Conditions>,
+}
+
+/// How a sibling came about. Unlike the rest of a record, this may have fields that a reader does not know.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Conditions {
+    #[serde(flatten)]
+    circumstances: Circumstances,
+    /// Those of all siblings. Only the first has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) ancestors: Vec<AncestorForm>,
+}
+
+impl Conditions {
+    pub(super) fn of(sibling: &Sibling) -> Self {
+        Self { circumstances: sibling.circumstances, ancestors: Vec::new() }
+    }
 }
 
 impl SiblingOut {
@@ -69,7 +86,7 @@ impl SiblingOut {
 
     /// Also keeps the conditions of the write, so that an undo restores the cause of the conflict.
     pub fn saved(sibling: &Sibling, map: &ClusterMap) -> Self {
-        Self { conditions: Some(sibling.circumstances), ..Self::new(sibling, map) }
+        Self { conditions: Some(Conditions::of(sibling)), ..Self::new(sibling, map) }
     }
 
     /// A value or a tombstone that is not written yet.
@@ -115,7 +132,7 @@ pub struct SiblingIn {
     pub(super) written_ms: Option<u64>,
     #[serde(rename = "written_by")]
     pub(super) _written_by: Option<String>,
-    pub(super) conditions: Option<Circumstances>,
+    pub(super) conditions: Option<Conditions>,
 }
 
 /// A validated sibling to import.
@@ -131,6 +148,8 @@ pub struct ImportSibling {
     pub written_ms: Option<u64>,
     /// The conditions of that write, if the input has them.
     pub conditions: Option<Circumstances>,
+    /// The ancestor that it shares with other siblings.
+    pub ancestor: Option<Box<RestoredAncestor>>,
 }
 
 impl SiblingIn {
@@ -148,7 +167,8 @@ impl SiblingIn {
             (None, false) => return Err("a sibling is missing its `value`".to_owned()),
         };
         let Self { expires_ms, written_ms, conditions, .. } = self;
-        Ok(ImportSibling { value, collection, expires_ms, written_ms, conditions })
+        let conditions = conditions.map(|conditions| conditions.circumstances);
+        Ok(ImportSibling { value, collection, expires_ms, written_ms, conditions, ancestor: None })
     }
 }
 

@@ -11,7 +11,7 @@ use dynamo_types::id::{Name, RequestId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ClusterMap;
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::{Got, Put, Written};
+use dynamo_types::wire::client::{Ancestry, Got, Put, Written};
 use dynamo_types::wire::rpc::{
     Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Options, Origin, Stamping, Verb,
 };
@@ -40,12 +40,21 @@ pub struct BatchWrite {
     pub options: PutOptions,
     pub(crate) origin: Option<Origin>,
     pub(crate) needs_first_owner: bool,
+    pub(crate) ancestry: Ancestry,
 }
 
 impl BatchWrite {
     /// A put, or a delete if there is no value.
     pub fn new(bucket: Name, key: Key, value: Option<Value>, options: PutOptions) -> Self {
-        Self { bucket, key, value, options, origin: None, needs_first_owner: false }
+        Self {
+            bucket,
+            key,
+            value,
+            options,
+            origin: None,
+            needs_first_owner: false,
+            ancestry: Ancestry::Context,
+        }
     }
 }
 
@@ -132,11 +141,12 @@ impl Client {
         let timeout = writes.iter().map(|write| write.options.timeout.unwrap_or(default)).min();
         let mut puts = Vec::new();
         let mut items = Vec::new();
-        for BatchWrite { bucket, key, value, options, origin, needs_first_owner } in writes {
+        for BatchWrite { bucket, key, value, options, origin, needs_first_owner, ancestry } in writes {
             // A put without a context replaces a deletion only if its coordinator has seen it, so both go to the same one.
             let suits_any_owner = options.context.is_some() && !needs_first_owner;
             let put = self.build_put(&bucket, &key, value, &options).await;
-            let put = put.and_then(|(_, put)| Ok((request_id()?, self.stamping(origin), put)));
+            let put =
+                put.and_then(|(_, put)| Ok((request_id()?, self.stamping(origin), Put { ancestry, ..put })));
             items.push(put.as_ref().ok().map(|(id, stamping, put)| Routed {
                 token: Token::of(put.bucket, &key),
                 suits_any_owner,
@@ -207,8 +217,11 @@ impl<'a> Batch<'a> {
                 items: Vec::new(),
                 bytes: 0,
             });
-            if let BatchItem::Put(_, _, Put { value: Some(value), .. }) = &item {
-                group.bytes += value.len();
+            if let BatchItem::Put(_, _, put) = &item {
+                group.bytes += put.value.as_ref().map_or(0, Value::len);
+                if let Ancestry::Restored(ancestor) = &put.ancestry {
+                    group.bytes += ancestor.value.len();
+                }
             }
             group.positions.push(position);
             group.items.push(item);

@@ -110,9 +110,7 @@ impl Delta {
         if is_skipped || got.siblings.iter().all(|sibling| sibling.value.is_none()) {
             return Ok(0);
         }
-        let siblings = got.siblings.iter().map(SiblingOut::without_writer).collect();
-        let line =
-            line::record(&RecordOut { bucket: self.name.clone(), key: key.as_bytes().into(), siblings });
+        let line = line::record(&RecordOut::new(&self.name, key, got, SiblingOut::without_writer));
         if self.known.remove(key).is_none_or(|saved| saved != blake3::hash(line.trim_ascii_end())) {
             self.layer.write(&line)?;
         }

@@ -211,8 +211,7 @@ impl Reader {
         }
         let line = got.siblings.iter().any(|sibling| sibling.value.is_some()).then(|| {
             let map = self.source.map();
-            let siblings = got.siblings.iter().map(|sibling| SiblingOut::new(sibling, &map)).collect();
-            line::record(&RecordOut { bucket: bucket.clone(), key: key.as_bytes().into(), siblings })
+            line::record(&RecordOut::new(&bucket, &key, &got, |sibling| SiblingOut::new(sibling, &map)))
         });
         (bucket, Event::Read { partition, key, line })
     }

@@ -50,6 +50,8 @@ const TICK: Duration = Duration::from_millis(100);
 /// anything that could not be read; in that case the exit status is 3. It is also 3, and the export counts as
 /// incomplete, if too few members respond to confirm the list of all buckets.
 ///
+/// The first sibling of a conflict lists the common ancestors in its `conditions`, and `import` restores them.
+///
 /// A counter is exported as its number. A set has `members` and a map has `fields` instead of a value.
 ///
 /// --format redis writes commands for `redis-cli --pipe` instead. Without --bucket it exports every database of

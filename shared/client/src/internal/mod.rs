@@ -15,6 +15,7 @@ use dynamo_transport::Credentials;
 use dynamo_types::key::Value;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::Plane;
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::rpc::{Options, Origin};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
@@ -76,6 +77,12 @@ impl BatchWrite {
     #[must_use]
     pub fn with_origin(self, origin: Option<Origin>) -> Self {
         Self { origin, ..self }
+    }
+
+    /// Says what the value was derived from, if not from the versions that its context covers.
+    #[must_use]
+    pub fn with_ancestry(self, ancestry: Ancestry) -> Self {
+        Self { ancestry, ..self }
     }
 
     /// Prefers the same coordinator as a single put. Otherwise a write with a context may go to any of the nearest owners.

@@ -293,7 +293,14 @@ impl Reader {
             }
             _ => return Ok(None),
         }
-        Ok(Some(ImportSibling { value, collection, expires_ms, written_ms: None, conditions: None }))
+        Ok(Some(ImportSibling {
+            value,
+            collection,
+            expires_ms,
+            written_ms: None,
+            conditions: None,
+            ancestor: None,
+        }))
     }
 
     /// A field that was meant to expire must not be kept forever.

@@ -121,6 +121,7 @@ impl Writer {
             expires_ms: None,
             written_ms: None,
             conditions: None,
+            ancestor: None,
         };
         let line = |(line, key)| ImportLine {
             line,
