@@ -128,11 +128,21 @@ impl Output {
         let written = self.write_document(document, &shape, &fit);
         self.shape = shape;
         written?;
-        if self.format().is_table() {
-            let text: String = after.iter().map(|line| safe(line) + "\n").collect();
-            self.bytes(text.as_bytes())?;
-        }
+        self.lines(if self.format().is_table() { after } else { &[] })
+    }
+
+    /// Writes lines for people.
+    pub(crate) fn lines(&mut self, lines: &[String]) -> io::Result<()> {
+        let text: String = lines.iter().map(|line| safe(line) + "\n").collect();
+        self.bytes(text.as_bytes())?;
         self.flush()
+    }
+
+    /// Writes a table for people whose columns depend on the data. The caller fits it to the terminal.
+    pub(crate) fn grid(&mut self, headings: Vec<String>, mut rows: Vec<Vec<Cell>>) -> io::Result<()> {
+        Fit::default().wrap(&headings, &mut rows);
+        let text = table::render(Some(headings), &rows, self.colour) + "\n";
+        self.bytes(text.as_bytes())
     }
 
     fn write_document(&mut self, document: &Erased<'_>, shape: &Shape, fit: &Fit) -> io::Result<()> {

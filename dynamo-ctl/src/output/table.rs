@@ -45,7 +45,7 @@ pub(crate) fn table_lines<T: Item + Clone>(items: &[T]) -> Vec<String> {
 }
 
 /// The cells must be escaped.
-fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> String {
+pub(super) fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).set_content_arrangement(ContentArrangement::Disabled);
     if let Some(headings) = headings {

@@ -53,7 +53,7 @@ fn carts_merge_after_a_partition_without_losing_additions() {
     assert_eq!(listed["items"][0]["cause"], "split", "{listed}");
     let shown = expect(&lab, 0, &["conflict", "show", &key]);
     assert!(
-        shown.text().contains("2 siblings since ") && shown.text().contains("cause: partition or outage"),
+        shown.text().contains("2 siblings since ") && shown.text().contains("during a partition or outage"),
         "{shown:?}"
     );
 
@@ -121,11 +121,11 @@ fn conflicts_are_listed_counted_and_shown_with_replicas() {
     }
     let ctl = lab.bin("dynamo-ctl").display().to_string();
     let drawn = |term: &str| {
-        lab.shell(&format!("LC_ALL=C.UTF-8 TERM={term} {ctl} conflict show cart:2")).expect_code(0)
+        lab.shell(&format!("LC_ALL=C.UTF-8 TERM={term} {ctl} conflict show cart:2 -o wide")).expect_code(0)
     };
     let boxes = drawn("xterm");
     assert!(boxes.text().contains("\n[] ┬─▶ 1 "), "{}", boxes.text());
-    assert!(boxes.text().contains("dynamo-ctl conflict resolve cart:2 --edit"), "{boxes:?}");
+    assert!(boxes.text().contains("dynamo-ctl conflict resolve cart:2\n"), "{boxes:?}");
     let plain = drawn("dumb");
     assert!(plain.text().contains("\n[] +-> 1 ") && plain.text().is_ascii(), "{}", plain.text());
 

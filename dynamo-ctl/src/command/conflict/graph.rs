@@ -19,16 +19,16 @@ pub(super) struct Glyphs {
     first: &'static str,
     middle: &'static str,
     last: &'static str,
-    /// The column separator.
-    pub(super) bar: &'static str,
+    /// Marks a path that a sibling left alone.
+    pub(super) unchanged: &'static str,
 }
 
 /// Unicode box-drawing characters.
 const BOXES: Glyphs =
-    Glyphs { only: "──▶", first: "┬─▶", middle: "├─▶", last: "└─▶", bar: "│" };
+    Glyphs { only: "──▶", first: "┬─▶", middle: "├─▶", last: "└─▶", unchanged: "·" };
 
 /// The fallback for terminals without Unicode.
-const ASCII: Glyphs = Glyphs { only: "-->", first: "+->", middle: "+->", last: "+->", bar: "|" };
+const ASCII: Glyphs = Glyphs { only: "-->", first: "+->", middle: "+->", last: "+->", unchanged: "same" };
 
 impl Glyphs {
     /// Chooses box-drawing characters if the locale is UTF-8 and `TERM` is not `dumb`.

@@ -1,6 +1,5 @@
 //! The `conflict` commands.
 
-mod columns;
 mod diff;
 mod excerpt;
 pub(crate) mod filters;

@@ -1,14 +1,12 @@
-//! Renders values safely for a terminal, as text, JSON or a hex dump. Of long values, it shows the parts that differ.
+//! Renders values safely for a terminal, as text, JSON or a hex dump.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 
 use clap::ValueEnum;
 use serde::Serialize;
 use unicode_width::UnicodeWidthChar;
 
-use super::excerpt::common_prefix;
-use super::json::{Json, number};
+use super::json::Json;
 use crate::text::{escape_json_controls, is_terminal_safe, visible};
 use crate::units::count;
 
@@ -29,17 +27,8 @@ pub(super) enum ValueFormat {
 /// Bytes per row of a hex dump.
 const HEX_ROW_BYTES: usize = 8;
 
-/// The width of a hex dump up to its last digit, and an ellipsis.
-pub(super) const HEX_WIDTH_MIN: usize = 10 + HEX_ROW_BYTES * 3;
-
-/// Values with this many equal leading bytes are rendered in one format, so that they can be compared.
-const ALIKE_BYTES_MIN: usize = 8;
-
-/// Lines that are shown before a difference.
-const CONTEXT_LINES: usize = 2;
-
-/// The format in which a value is rendered. Each can show all values that the earlier ones can.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+/// The format in which a value is rendered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Kind {
     Deletion,
@@ -59,16 +48,6 @@ impl ValueFormat {
             Self::Auto if is_terminal_safe(value) => Kind::Text,
             Self::Hex | Self::Auto => Kind::Hex,
         }
-    }
-
-    /// Resolves the requested format for each of a key's siblings.
-    pub(super) fn kinds(self, values: &[Option<&[u8]>]) -> Vec<Kind> {
-        let own: Vec<_> = values.iter().map(|value| (value.unwrap_or_default(), self.kind(*value))).collect();
-        let shared = |&(value, kind): &(&[u8], Kind)| {
-            let alike = own.iter().filter(|(other, _)| common_prefix(value, other) >= ALIKE_BYTES_MIN);
-            alike.map(|(_, kind)| *kind).fold(kind, Kind::max)
-        };
-        own.iter().map(shared).collect()
     }
 }
 
@@ -107,56 +86,20 @@ impl<'a> Rendered<'a> {
         }
     }
 
-    /// The index of the first line that differs.
-    pub(super) fn first_difference(&self, other: &Self) -> Option<usize> {
-        if self.kind != other.kind {
-            return Some(0);
-        }
-        let is_same = |(one, other): &(&[u8], &[u8])| {
-            one == other
-                || (self.kind == Kind::Json
-                    && split_number(one).is_some_and(|one| Some(one) == split_number(other)))
+    /// The first `lines_max` lines, and a note if there are more.
+    pub(super) fn show(&self, _: &[Self], lines_max: usize) -> Vec<String> {
+        let mut lines = self.lines();
+        let line = |(index, line): (usize, &[u8])| match self.kind {
+            Kind::Hex => hex_row(index * HEX_ROW_BYTES, line),
+            _ => String::from_utf8_lossy(line).into_owned(),
         };
-        let equal = self.lines().zip(other.lines()).take_while(is_same).count();
-        self.lines().nth(equal).or(other.lines().nth(equal)).map(|_| equal)
-    }
-
-    /// At most `lines_max` lines, around its first difference from each of the others. Notes replace the omitted lines.
-    pub(super) fn show(&self, others: &[Self], lines_max: usize) -> Vec<String> {
-        let differences = others.iter().filter_map(|other| self.first_difference(other)).collect();
-        let total = self.lines().count();
-        let chosen = choose_lines(total, differences, lines_max);
-        let mut shown = Vec::new();
-        let mut next = 0;
-        let omitted = |lines: usize, noun| (lines > 0).then(|| format!("({})", count(lines as u64, noun)));
-        for (index, line) in self.lines().enumerate().filter(|(index, _)| chosen.contains(index)) {
-            shown.extend(omitted(index - next, "earlier line"));
-            shown.push(match self.kind {
-                Kind::Hex => hex_row(index * HEX_ROW_BYTES, line),
-                _ => String::from_utf8_lossy(line).into_owned(),
-            });
-            next = index + 1;
+        let mut shown: Vec<String> = lines.by_ref().take(lines_max).enumerate().map(line).collect();
+        let more = lines.count();
+        if more > 0 {
+            shown.push(format!("({})", count(more as u64, "more line")));
         }
-        shown.extend(omitted(total - next, "more line"));
         shown
     }
-}
-
-/// Divides `lines_max` lines among the places where a value differs.
-fn choose_lines(total: usize, differences: BTreeSet<usize>, lines_max: usize) -> BTreeSet<usize> {
-    if total <= lines_max || differences.iter().all(|&line| line < lines_max / 2) {
-        return (0..total.min(lines_max)).collect();
-    }
-    let height = (lines_max / differences.len()).max(1);
-    let window = |line: usize| (line.saturating_sub(CONTEXT_LINES.min(height / 2))..).take(height);
-    // The last difference is the one that tells it from the most similar value.
-    differences.into_iter().rev().take(lines_max).flat_map(window).collect()
-}
-
-/// Splits a line of JSON that ends with a number, so that `1.0` and `1` do not distract from a real difference.
-fn split_number(line: &[u8]) -> Option<(&str, String)> {
-    let (start, last) = str::from_utf8(line).ok()?.rsplit_once(' ')?;
-    Some((start, number::identity(last.trim_end_matches(','))?))
 }
 
 fn escaped(line: &str) -> String {
@@ -242,20 +185,5 @@ mod tests {
         let (_, cut) = shown(b"1\n2\n3\n4\n5\n6\n7");
         assert_eq!(cut, ["1", "2", "3", "4", "5", "6", "(1 more line)"]);
         assert_eq!(shown(&vec![b'x'; 80_000]).1.last().unwrap(), "(994 more lines)");
-    }
-
-    #[test]
-    fn each_pair_of_values_shows_its_first_difference() {
-        let filler = "x".repeat(300_000);
-        let texts = [("1.0", "ant", "cat"), ("1", "ant", "dog"), ("1", "bee", "cat")]
-            .map(|(price, middle, end)| format!(r#"[{price},"{filler}","{middle}","{filler}{end}"]"#));
-        let all = texts.each_ref().map(|text| Rendered::new(Some(text.as_bytes()), Kind::Json, 30));
-        for (value, words) in all.iter().zip([&["ant", "cat"][..], &["ant", "dog"], &["bee"]]) {
-            let shown = value.show(&all, 12);
-            assert!(
-                shown.len() <= 15 && words.iter().all(|word| shown.concat().contains(word)),
-                "{shown:#?}"
-            );
-        }
     }
 }

@@ -65,7 +65,7 @@ fn one_apply_adds_a_site_and_another_retires_it() {
     fixture.expect(0, "plan clear");
 
     sh("DYNAMO_ZONE=a dynamo-ctl put cart milk && DYNAMO_ZONE=b dynamo-ctl put cart eggs");
-    let show = || fixture.expect(0, "conflict show cart").text().to_owned();
+    let show = || fixture.expect(0, "conflict show cart").text().replace('\n', " ");
     assert!(await_until(TIMEOUT, || ["in zone a", "in zone b"].iter().all(|site| show().contains(site))));
     assert!(!show().contains("did not respond"));
 
