@@ -54,7 +54,6 @@ pub struct VersionRow {
     pub coordinator: Option<String>,
     pub replicas: Vec<String>,
     pub bytes: u64,
-    pub is_binary: bool,
     /// The start of the value, escaped; `None` for a tombstone.
     pub value: Option<String>,
 }
@@ -116,7 +115,6 @@ fn version_row(scene: &Scene<'_>, version: &Version, at_ms: u64) -> VersionRow {
         coordinator: version.coordinator.map(|node| scene.name(node)),
         replicas: scene.names(&version.replicas),
         bytes: version.bytes as u64,
-        is_binary: version.is_binary,
         value: version.preview.as_deref().map(preview),
     }
 }

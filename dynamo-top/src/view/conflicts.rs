@@ -83,9 +83,7 @@ pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a ConflictRow> {
 /// The `dynamo-ctl` arguments that resolve the open key, or show the selected one. They discard nothing unseen.
 pub fn command(model: &Model, ui: &Ui) -> String {
     if let Some(open) = &model.conflict_detail {
-        // Binary values cannot be edited.
-        let how = if open.rows.iter().any(|row| row.is_binary) { "--newest --dry-run" } else { "--edit" };
-        format!("conflict resolve {} {how}", text::key_arguments(open.bucket.as_str(), open.key.as_bytes()))
+        format!("conflict resolve {}", text::key_arguments(open.bucket.as_str(), open.key.as_bytes()))
     } else if let Some(row) = selected(model, ui) {
         format!("conflict show {}", text::key_arguments(row.bucket.as_str(), row.raw_key.as_bytes()))
     } else {
@@ -141,7 +139,7 @@ pub fn draw_detail(canvas: &mut Canvas<'_>, area: Rect) {
     let height = if is_unresolved && area.height > 5 { rows(command.len() + 1) } else { 0 };
     let (upper, lower) = split(area, area.height - height);
     listing::draw(canvas, upper, Pane::ConflictDetail);
-    let advice = "with --edit, --union (JSON) or --newest (discards the others)";
+    let advice = "merges the changes, and asks about those that overlap";
     let rest = canvas.frame(
         lower,
         Pane::Conflicts,

@@ -62,7 +62,7 @@ impl Subcommand for ConflictWatch {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict watch",
         "dynamo-ctl conflict watch --resolved --interval 10s >> conflicts.jsonl",
-        "dynamo-ctl conflict watch --bucket default -o name -0 | xargs -0 -n1 dynamo-ctl conflict resolve --union --",
+        "dynamo-ctl conflict watch --bucket default -o name -0 | xargs -0 -n1 dynamo-ctl conflict resolve --yes --",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {

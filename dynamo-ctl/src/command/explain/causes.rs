@@ -9,7 +9,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "concurrent-clients",
         "Several clients read the key and wrote it back, and none had seen the other's write.",
         KEPT,
-        "This is normal. Have the application merge siblings when it reads, or follow `dynamo-ctl conflict show KEY`.",
+        "This is normal. Have the application merge siblings when it reads, or run `dynamo-ctl conflict resolve KEY`.",
     ),
     // The error of `put --context-out` has the same code.
     entry(
@@ -24,7 +24,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "split",
         "Partition or outage: a sibling was written while some of the key's replicas were unreachable.",
         KEPT,
-        "Check with `dynamo-ctl doctor` that the outage is over, then follow `dynamo-ctl conflict show KEY`.",
+        "Check with `dynamo-ctl doctor` that the outage is over, then merge with `dynamo-ctl conflict resolve --all`.",
     ),
     entry(
         "truncated-clock",

@@ -86,20 +86,12 @@ fn siblings(fixture: &mut Fixture) {
     );
     let listed = fixture.expect(0, &limit.command);
     assert!(listed.text().contains("shared"), "{listed:?}");
-    fixture.expect(10, "doctor --only sibling-limit --fix --yes");
-    fixture.expect(0, "doctor --only sibling-limit --fix --confirm sibling-limit");
-    assert!(fixture.lab.bash("cat siblings-*.jsonl").text().contains("\"one\""), "what lost is saved");
-    fixture.expect(0, "put shared three --bucket tight --update");
+    fixture.run("doctor --only sibling-limit --fix --yes");
+    let kept = fixture.expect(0, "get shared --bucket tight --all");
+    assert!(kept.text().contains("one") && kept.text().contains("two"), "a fix discards no change: {kept:?}");
 
-    fixture.expect(0, "put shared four --bucket tight");
-    // The earlier advice names a file that now exists.
-    let is_new = || {
-        fixture.report("doctor --only sibling-limit")["items"][0]["steps"][0]["line"]
-            .as_str()
-            .is_some_and(|line| line != limit.steps[0])
-    };
-    assert!(await_until(TIMEOUT, is_new));
-    let limit = fixture.find(Check::SiblingLimit, None, &[]);
+    fixture.expect(0, "put shared three --bucket tight --update");
+    fixture.expect(0, "put shared three --bucket tight");
     fixture.fix(succeeds("put shared five --bucket tight"), |fixture| fixture.run_steps(&limit));
     assert!(fixture.expect(0, "conflict list --all-buckets").text().contains("shared"));
     fixture.fix(prints("get shared --bucket tight", "five"), |fixture| {

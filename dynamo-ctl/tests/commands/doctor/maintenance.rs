@@ -72,15 +72,16 @@ fn faults_of_data_and_settings_are_named_first() {
 
 fn siblings(fixture: &mut Fixture) {
     fixture.expect(0, "bucket set tight --create --siblings-max 2");
-    let writes = || (1..=7).flat_map(|key| ["old", "new"].map(|age| (key, format!("{age}-{key}"))));
-    writes().for_each(|(key, value)| {
-        _ = fixture.expect(0, &format!("put key:{key} {value} --bucket tight --w 3"));
-    });
+    for key in 1..=7 {
+        for value in ["same", if key == 4 { "other" } else { "same" }] {
+            fixture.expect(0, &format!("put key:{key} {value} --bucket tight --w 3"));
+        }
+    }
     fixture.first(Check::SiblingLimit, "7 keys in tight are at or near the sibling limit", |_| ());
-    fixture.expect(0, "doctor --only sibling-limit --fix --confirm sibling-limit");
-    let saved = fixture.lab.bash("cat siblings-*.jsonl").text().to_owned();
-    assert!(writes().all(|(_, value)| saved.contains(&value)), "{saved}");
-    assert_eq!(fixture.expect(0, "get key:4 --bucket tight").text(), "new-4");
+    fixture.run("doctor --only sibling-limit --fix --yes");
+    assert_eq!(fixture.expect(0, "get key:3 --bucket tight").text(), "same");
+    assert_eq!(fixture.expect(5, "get key:4 --bucket tight").text(), "", "a fix discards no change");
+    fixture.expect(0, "conflict resolve key:4 --bucket tight --newest");
 }
 
 fn failed_reload(fixture: &mut Fixture) {

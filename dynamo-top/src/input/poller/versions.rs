@@ -25,8 +25,6 @@ pub struct Version {
     pub coordinator: Option<NodeId>,
     /// The start of the value; `None` for a tombstone.
     pub preview: Option<Vec<u8>>,
-    /// Whether the value is not UTF-8.
-    pub is_binary: bool,
     /// The size of the whole value.
     pub bytes: usize,
     /// The nodes that store it; empty if unknown.
@@ -41,7 +39,6 @@ impl Version {
             expires_ms: sibling.expires_ms,
             coordinator: sibling.dot.node,
             preview: value.map(|value| value.get(..PREVIEW_BYTES).unwrap_or(value).to_vec()),
-            is_binary: std::str::from_utf8(value.unwrap_or_default()).is_err(),
             bytes: value.unwrap_or_default().len(),
             replicas,
         }

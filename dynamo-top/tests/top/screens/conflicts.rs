@@ -71,7 +71,6 @@ fn versions_stay_text_and_out_of_recordings_and_json() {
         expires_ms: None,
         coordinator: Some(NodeId(2)),
         preview,
-        is_binary: true,
         bytes: 5_000,
         replicas: vec![NodeId(3)],
     };
@@ -85,7 +84,7 @@ fn versions_stay_text_and_out_of_recordings_and_json() {
         &[
             r#"10s node-2 node-3 5.0k ["milk"]\u{1b}[2J\xff..."#,
             "- (tombstone)",
-            "$ dynamo-ctl conflict resolve --bucket default --key-encoding hex 611b5b324a0aff --newest --dry-run",
+            "$ dynamo-ctl conflict resolve --bucket default --key-encoding hex 611b5b324a0aff",
         ],
     );
     assert!(!serde_json::to_string(&model(&app)).unwrap().contains("milk"));

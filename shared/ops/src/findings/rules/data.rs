@@ -109,7 +109,7 @@ fn siblings(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         findings.push(
             Diagnosis::new(Severity::Warning, Check::ManySiblings, what, "conflict stats")
                 .with_evidence(abbreviate(&by))
-                .advise("make clients write with the context they read; find the keys with `conflict list --all-buckets`, and merge them with `conflict resolve KEY --bucket BUCKET`"),
+                .advise("make clients write with the context they read; find the keys with `conflict list --all-buckets`, and merge them with `conflict resolve --all --bucket BUCKET`"),
         );
     }
     if refused > 0 {

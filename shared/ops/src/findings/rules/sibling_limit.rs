@@ -61,26 +61,24 @@ pub(super) fn check(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
         finding(format!("{at_least}{} keys in {bucket} are at or near the sibling limit{effect}", here.len()))
             .with_evidence(example)
     };
-    // `--save` needs a new file each time.
-    let how = format!("--newest --save siblings-{}.jsonl", worst.note.newest_ms);
     finding.steps = match key_argument(worst.key.as_bytes()) {
         Some(key) if here.len() == 1 => {
-            vec![Step::Ctl(format!("conflict resolve {key} --bucket {bucket} {how}"))]
+            vec![Step::Ctl(format!("conflict resolve {key} --bucket {bucket}"))]
         }
         _ => vec![
             Step::Ctl(format!("{list} -o jsonl > sibling-keys.jsonl")),
-            Step::Ctl(format!("conflict resolve --from sibling-keys.jsonl --format jsonl {how} --yes")),
+            Step::Ctl("conflict resolve --from sibling-keys.jsonl --format jsonl --yes".to_owned()),
         ],
     };
     finding.risk =
-        Some(Risk::Irreversible("deletes all but the newest sibling, after saving them to a file"));
+        Some(Risk::Reversible("replaces the siblings with their merge, and prints how to undo that"));
     let others = (!elsewhere.is_empty())
         .then(|| format!("also {} in other buckets", count(elsewhere.len() as u64, "key")));
     let cause = match worst.note.cause {
         Cause::NoContext => "a client writes it without a context",
         _ => "clients write it concurrently without merging",
     };
-    let advice = "make clients write with the context they read; these commands save all siblings and keep the newest (use --with to merge instead)";
+    let advice = "make clients write with the context they read; `conflict resolve` merges the siblings; on a terminal and without --yes, it asks about differences that it would otherwise leave";
     Some(
         finding
             .since(Some(worst.note.since_ms))
