@@ -40,6 +40,21 @@ fn the_commands_of_the_readme_work_in_order() {
 }
 
 #[test]
+fn the_readme_merges_its_cart_in_either_order() {
+    let mut steps = steps(README);
+    steps.retain(|step| step.command.contains("cart:bob"));
+    assert!(steps.iter().any(|step| step.command == "dynamo-ctl conflict resolve cart:bob"));
+    let first_write = steps.iter().position(|step| step.command.contains("--context-in")).unwrap();
+    for _ in 0..2 {
+        let lab = Lab::new();
+        let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
+        let failures = run_in_order(lab, &steps);
+        assert!(failures.is_empty(), "{failures}");
+        steps.swap(first_write, first_write + 1);
+    }
+}
+
+#[test]
 fn the_commands_of_the_tutorial_and_its_guides_work_in_order() {
     let lab = Lab::new();
     lab.require("type jq");

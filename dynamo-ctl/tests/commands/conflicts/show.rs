@@ -6,7 +6,8 @@ use dynamo_testkit::transcript::steps;
 use dynamo_testkit::values::Conflict;
 
 use super::values::{assert_same_items, generate};
-use super::{assert_contents, import, one_node};
+use super::{assert_contents, import, one_node, script};
+use crate::examples::{GUIDES, README};
 use crate::shell::{ctl, rows};
 
 #[test]
@@ -20,18 +21,14 @@ fn values_are_piped_unchanged_and_shown_with_their_difference() {
     assert_contents(&lab, "copy", &contents);
     for (key, Conflict { items, .. }) in &conflicts {
         ctl(&lab, 0, &format!("get {key} --sibling 1 | dynamo-ctl put -b piped {key} --update -"));
-        let [show, diff] = ["show", "diff"]
-            .map(|verb| lab.bash(&format!("TERM=dumb dynamo-ctl conflict {verb} {key}")).expect_code(0));
+        let [show, diff] =
+            ["show -o wide", "diff"].map(|verb| ctl(&lab, 0, &format!("conflict {verb} {key}")));
         assert!(is_terminal_safe(&show.stdout) && is_terminal_safe(&diff.stdout), "{key}");
-        let mut columns = show.text().lines().filter_map(|line| line.split_once(" | ")).skip(1);
-        assert!(
-            columns.any(|(left, right)| left.trim() != right.trim() && !right.ends_with("lines)")),
-            "{show:?}"
-        );
+        assert!(show.text().contains("! undecided"), "{show:?}");
         assert!(diff.text().contains(" difference"), "{diff:?}");
         for added in items.iter().flatten().rev().take(2) {
             let timestamp = added.split([':', ',']).nth(3).unwrap();
-            assert!(show.text().contains(timestamp) && diff.text().contains(timestamp), "{show:?} {diff:?}");
+            assert!(diff.text().contains(timestamp), "{diff:?}");
         }
         let label = rows(&lab, 0, &format!("conflict show {key}"))[0]["keep"].take();
         ctl(&lab, 0, &format!("conflict resolve {key} --keep {label}"));
@@ -40,7 +37,7 @@ fn values_are_piped_unchanged_and_shown_with_their_difference() {
     assert_contents(&lab, "default", &oldest);
     assert_contents(&lab, "piped", &oldest);
     let same = ctl(&lab, 0, "put same a && dynamo-ctl put same a && dynamo-ctl conflict show same");
-    assert!(same.text().contains("#1 and #2 are identical"), "{same:?}");
+    assert!(same.text().contains("The siblings are identical"), "{same:?}");
 }
 
 #[test]
@@ -69,5 +66,33 @@ fn the_guide_merges_the_carts_of_python_and_javascript() {
             merges += 1;
         }
     }
-    assert_eq!(merges, 2, "--with and --union");
+    assert_eq!(merges, 2, "three ways, and --with");
+}
+
+#[test]
+fn the_tables_in_the_manual_are_what_show_prints() {
+    let lab = Lab::new();
+    let _cluster = one_node(&lab);
+    for page in [README, GUIDES] {
+        let table = page.split("```text\n").find(|block| block.starts_with("PATH")).unwrap();
+        let rows = table.split_once('\n').unwrap().1.split_once("```").unwrap().0;
+        let steps = steps(page);
+        let last = steps.iter().position(|step| step.command.contains("conflict show")).unwrap();
+        let key = steps[last].command.rsplit(' ').next().unwrap();
+        let lines: Vec<_> =
+            steps[..=last].iter().map(|step| &*step.command).filter(|line| line.contains(key)).collect();
+        let shown = script(&lab, &format!("export LC_ALL=C.UTF-8 TERM=xterm; {}", lines.join("\n")));
+        assert!(shown.text().contains(rows), "{}", shown.text());
+    }
+}
+
+#[test]
+fn signals_end_a_show_that_does_not_yield() {
+    let lab = Lab::new();
+    let _cluster = one_node(&lab);
+    // The output exceeds a pipe, whose reader stops early.
+    let lines = "head -c 500000 /dev/zero | dynamo-ctl put big -; mkfifo pipe
+        dynamo-ctl conflict show big --lines 100000 > pipe & exec 3< pipe
+        head -c 5000 <&3 > /dev/null; kill -TERM $!; wait $! || echo $?";
+    assert_eq!(script(&lab, lines).text(), "143\n");
 }
