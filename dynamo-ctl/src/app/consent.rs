@@ -79,15 +79,29 @@ fn controlling_terminal() -> Option<File> {
 
 /// Like [`confirm_or_prompt`], but also prompts when standard input is a pipe or a file.
 pub async fn confirm_on_tty(output: &mut Output, assume_yes: bool, question: &str) -> Result<(), Problem> {
-    let is_redirected = !assume_yes && !output.is_interactive;
-    let Some(terminal) = is_redirected.then(controlling_terminal).flatten() else {
+    if assume_yes || output.is_interactive || !can_prompt_on_tty(output) {
         return confirm_or_prompt(output, assume_yes, question).await;
-    };
-    output.ask(&format!("{question} [y/N]"));
-    match tokio::task::spawn_blocking(|| BufReader::new(terminal).lines().next()).await {
-        Ok(Some(Ok(answer))) if is_yes(answer.trim()) => Ok(()),
+    }
+    match answer_on_tty(output, &format!("{question} [y/N]")).await {
+        Some(answer) if is_yes(&answer) => Ok(()),
         _ => Err(declined()),
     }
+}
+
+/// Asks for a line, and trims it. `None` at the end of the input, or without a terminal.
+pub async fn answer_on_tty(output: &mut Output, question: &str) -> Option<String> {
+    let terminal = if output.is_interactive { None } else { Some(controlling_terminal()?) };
+    output.ask(question);
+    // A blocking thread keeps Ctrl-C responsive.
+    let read = tokio::task::spawn_blocking(|| match terminal {
+        Some(terminal) => BufReader::new(terminal).lines().next(),
+        None => io::stdin().lines().next(),
+    });
+    let Ok(Some(Ok(answer))) = read.await else {
+        output.eprint(&[String::new()]);
+        return None;
+    };
+    Some(answer.trim().to_owned())
 }
 
 fn is_yes(answer: &str) -> bool {
@@ -104,7 +118,7 @@ fn matches(given: &str, target: &Name) -> Result<(), Problem> {
     Err(Problem::new(Exit::Usage, "confirm", format!("confirmation `{given}` does not match {target}")))
 }
 
-fn declined() -> Problem {
+pub fn declined() -> Problem {
     Problem::new(Exit::Refused, "declined", "not confirmed; nothing was changed")
 }
 
