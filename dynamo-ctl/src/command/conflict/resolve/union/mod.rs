@@ -3,12 +3,15 @@
 //! As in the paper's shopping cart (Dynamo §4.4), an added item is never lost, but a removed one can
 //! reappear.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod index;
+
+use std::collections::BTreeMap;
 
 use dynamo_types::key::Value;
 use dynamo_types::shell::quoted;
 use dynamo_types::wire::client::Sibling;
 
+use self::index::{Index, ItemId, Items, Surplus};
 use super::strategy::{Prefer, age};
 use super::warning::{Warning, WarningKind};
 use crate::command::conflict::excerpt::excerpt;
@@ -25,40 +28,42 @@ const OTHER_STRATEGIES_HINT: &str =
 /// The most warnings of one kind for a key. One more counts the rest.
 const WARNINGS_MAX: usize = 5;
 
+/// The field that identifies items is guessed from at most this many of the result's.
+const SAMPLE_ITEMS_MAX: usize = 1_000;
+
 /// The options of `--union`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(in crate::command::conflict) struct Union {
+pub(super) struct Union {
     /// The fields that identify an array item.
-    pub(in crate::command::conflict) by: Vec<String>,
-    pub(in crate::command::conflict) prefer: Option<Prefer>,
+    pub(super) by: Vec<String>,
+    pub(super) prefer: Option<Prefer>,
 }
 
 #[derive(Debug)]
-pub(in crate::command::conflict) struct United {
+pub(super) struct United {
     /// `None` if all siblings are tombstones.
     pub(super) value: Option<Value>,
-    pub(in crate::command::conflict) warnings: Vec<Warning>,
-    /// The field in which two items agree, although both were kept.
-    pub(in crate::command::conflict) suggested_field: Option<String>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 impl Union {
     /// Merges the siblings, oldest first. Tombstones are ignored.
-    pub(in crate::command::conflict) fn merge(&self, siblings: &[Sibling]) -> Result<United, Problem> {
+    pub(super) fn merge(&self, siblings: &[Sibling]) -> Result<United, Problem> {
         let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
         numbered.sort_by_key(|(_, sibling)| age(sibling));
         let mut merger = Merger { options: self, warnings: BTreeMap::new(), suggested_field: None };
         let mut merged: Option<(usize, Json<'_>)> = None;
+        let mut index = Index::default();
         for (number, sibling) in numbered {
             let Some(value) = &sibling.value else { continue };
             let next = parsed(number, value, self.prefer)?;
-            merged = Some(match merged {
-                None => (number, next),
-                Some((first, so_far)) if kind(&so_far) == kind(&next) => {
-                    (first, merger.merge("", so_far, next)?)
+            match &mut merged {
+                None => merged = Some((number, next)),
+                Some((_, so_far)) if kind(so_far) == kind(&next) => {
+                    merger.merge("", so_far, &mut index, next)?;
                 }
-                Some((first, so_far)) => return Err(type_mismatch(first, &so_far, number, &next)),
-            });
+                Some((first, so_far)) => return Err(type_mismatch(*first, so_far, number, &next)),
+            }
         }
         let merged = merged.map(|(_, json)| json);
         if let (Some(json), Some(field)) = (&merged, &merger.suggested_field) {
@@ -67,7 +72,6 @@ impl Union {
         Ok(United {
             value: merged.map(|json| encode(&json, siblings)),
             warnings: merger.warnings.into_iter().flat_map(|(kind, texts)| limited(kind, texts)).collect(),
-            suggested_field: merger.suggested_field,
         })
     }
 
@@ -138,17 +142,42 @@ fn type_mismatch(first: usize, so_far: &Json<'_>, number: usize, next: &Json<'_>
 struct Merger<'o> {
     options: &'o Union,
     warnings: BTreeMap<WarningKind, Vec<String>>,
+    /// The field in which two items agree, although both were kept.
     suggested_field: Option<String>,
 }
 
 impl Merger<'_> {
-    /// Recursively merges an older and a newer JSON value.
-    fn merge<'a>(&mut self, path: &str, older: Json<'a>, newer: Json<'a>) -> Result<Json<'a>, Problem> {
+    /// Recursively merges a newer JSON value into an older one.
+    fn merge<'a>(
+        &mut self,
+        path: &str,
+        older: &mut Json<'a>,
+        index: &mut Index,
+        newer: Json<'a>,
+    ) -> Result<(), Problem> {
+        let repeated_field = match (&*older, &newer) {
+            (Json::Object(old), Json::Object(new)) if index.fields.is_empty() => {
+                duplicate(old).or_else(|| duplicate(new))
+            }
+            (Json::Object(_), Json::Object(new)) => duplicate(new),
+            _ => None,
+        };
+        if let Some(name) = repeated_field {
+            if older.identity() == newer.identity() {
+                return Ok(());
+            }
+            let error = format!("a sibling has the field {} twice", child_path(path, &name));
+            return Err(Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT));
+        }
         match (older, newer) {
-            (Json::Array(older), Json::Array(newer)) => self.arrays(path, older, newer).map(Json::Array),
-            (older, newer) if older.identity() == newer.identity() => Ok(older),
-            (Json::Object(older), Json::Object(newer)) => self.objects(path, older, newer).map(Json::Object),
-            (older, newer) => self.choose(path, &older, newer),
+            (Json::Array(older), Json::Array(newer)) => self.arrays(path, older, &mut index.items, newer),
+            (Json::Object(older), Json::Object(newer)) => self.objects(path, older, index, newer),
+            (older, newer) if older.identity() == newer.identity() => Ok(()),
+            (older, newer) => {
+                *older = self.choose(path, older, newer)?;
+                *index = Index::default();
+                Ok(())
+            }
         }
     }
 
@@ -175,65 +204,89 @@ impl Merger<'_> {
     fn objects<'a>(
         &mut self,
         path: &str,
-        mut older: Vec<Field<'a>>,
+        older: &mut Vec<Field<'a>>,
+        index: &mut Index,
         newer: Vec<Field<'a>>,
-    ) -> Result<Vec<Field<'a>>, Problem> {
-        let child_path = |name: String| format!("{path}/{}", preview(name.as_bytes(), 60));
-        if let Some(name) = duplicate(&older).or_else(|| duplicate(&newer)) {
-            let error = format!("a sibling has the field {} twice", child_path(name));
-            return Err(Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT));
+    ) -> Result<(), Problem> {
+        for (position, field) in older.iter().enumerate().skip(index.fields.len()) {
+            index.fields.insert(field.identity().into_owned(), (position, Index::default()));
         }
-        let indexes: BTreeMap<_, usize> = older.iter().map(Field::identity).zip(0..).collect();
         for new in newer {
-            match indexes.get(&new.identity()).and_then(|&index| older.get_mut(index)) {
-                Some(old) => old.value = self.merge(&child_path(new.name()), old.value.clone(), new.value)?,
-                None => older.push(new),
+            if let Some((position, child)) = index.fields.get_mut(&*new.identity())
+                && let Some(old) = older.get_mut(*position)
+            {
+                self.merge(&child_path(path, &new.name()), &mut old.value, child, new.value)?;
+            } else {
+                older.push(new);
             }
         }
-        Ok(older)
+        Ok(())
     }
 
     /// Multiset union: each item occurs as often as in the array that has it most. Items of `older` come first.
     fn arrays<'a>(
         &mut self,
         path: &str,
-        mut older: Vec<Json<'a>>,
+        older: &mut Vec<Json<'a>>,
+        index: &mut Items,
         newer: Vec<Json<'a>>,
-    ) -> Result<Vec<Json<'a>>, Problem> {
+    ) -> Result<(), Problem> {
         let by = &self.options.by;
-        let only_older = surplus(&older, &newer);
-        let only_newer = surplus(&newer, &older);
-        self.warn_about_tuples(path, &older, &newer);
-        self.warn_about_versions(path, [&older, &newer], [&only_older, &only_newer]);
-        let repeated: BTreeSet<_> =
-            [&older, &newer].into_iter().flat_map(|items| repeats(items, by)).collect();
-        let versions: BTreeMap<_, usize> =
-            only_older.iter().filter_map(|&index| Some((older.get(index)?.item_id(by)?, index))).collect();
-        for (_, new) in newer.into_iter().enumerate().filter(|(index, _)| only_newer.contains(index)) {
-            let id = new.item_id(by);
-            match id.as_ref().and_then(|id| older.get_mut(*versions.get(id)?)) {
-                Some(old) if id.is_some_and(|id| repeated.contains(&id)) => {
-                    return Err(ambiguous(path, by, old, &new));
-                }
-                Some(old) => *old = self.choose(path, old, new)?,
-                None => older.push(new),
+        let surplus = index.compare(older, &newer);
+        if !surplus.is_new.contains(&true) {
+            return Ok(());
+        }
+        self.warn_about_tuples(path, older, &newer);
+        if surplus.has_older {
+            self.warn_about_versions(path, older, index, &newer, &surplus);
+        }
+        let mut newer_ids = BTreeMap::<ItemId, usize>::new();
+        newer
+            .iter()
+            .filter_map(|item| item.item_id(by))
+            .for_each(|id| *newer_ids.entry(id).or_default() += 1);
+        // The older version of each id, and whether either array repeats the id.
+        let mut versions = BTreeMap::new();
+        for (id, in_newer) in newer_ids {
+            if let Some((position, in_older)) = index.find(older, &surplus, by, &id) {
+                versions.insert(id, (position, in_older > 1 || in_newer > 1));
             }
         }
-        Ok(older)
+        for (new, _) in newer.into_iter().zip(surplus.is_new).filter(|(_, is_new)| *is_new) {
+            if let Some(&(position, is_repeated)) = new.item_id(by).and_then(|id| versions.get(&id))
+                && let Some(old) = older.get_mut(position)
+            {
+                if is_repeated {
+                    return Err(ambiguous(path, by, old, &new));
+                }
+                *old = self.choose(path, old, new)?;
+                index.replace(position, old, by);
+            } else {
+                older.push(new);
+            }
+        }
+        Ok(())
     }
 
     /// Warns about items that `--by` does not cover, and that agree in what looks like their id.
-    fn warn_about_versions(&mut self, path: &str, arrays: [&[Json<'_>]; 2], surplus: [&BTreeSet<usize>; 2]) {
-        if surplus.iter().any(|indexes| indexes.is_empty()) {
-            return;
-        }
-        let Some(field) = identifying_field(&arrays) else { return };
+    fn warn_about_versions(
+        &mut self,
+        path: &str,
+        older: &[Json<'_>],
+        index: &mut Items,
+        newer: &[Json<'_>],
+        surplus: &Surplus,
+    ) {
+        let sample = older.get(..SAMPLE_ITEMS_MAX).unwrap_or(older);
+        let Some(field) = identifying_field(&[sample, newer]) else { return };
+        let names = std::slice::from_ref(&field);
         let by = &self.options.by;
-        let [older, newer] = [(arrays[0], surplus[0]), (arrays[1], surplus[1])].map(|(items, indexes)| {
-            let items = indexes.iter().filter_map(|index| items.get(*index));
-            items.filter_map(|item| Some((item.field(&field)?.identity(), item))).collect::<BTreeMap<_, _>>()
-        });
-        for (old, new) in older.iter().filter_map(|(id, old)| Some((old, newer.get(id)?))) {
+        let new_items = newer.iter().zip(&surplus.is_new).filter(|(_, is_new)| **is_new);
+        let by_id: BTreeMap<_, _> =
+            new_items.filter_map(|(item, _)| Some((item.item_id(names)?, item))).collect();
+        for (id, new) in by_id {
+            let found = index.find(older, surplus, names, &id);
+            let Some(old) = found.and_then(|(position, _)| older.get(position)) else { continue };
             if old.item_id(by).is_some() && new.item_id(by).is_some() {
                 continue;
             }
@@ -253,7 +306,7 @@ impl Merger<'_> {
         let is_number =
             |json: &Json<'_>| matches!(json, Json::Scalar(text) if number::identity(text).is_some());
         let is_tuple = older.len() == newer.len() && (2..=3).contains(&older.len());
-        if is_tuple && older.iter().chain(newer).all(is_number) && !surplus(newer, older).is_empty() {
+        if is_tuple && older.iter().chain(newer).all(is_number) {
             let [old, new] = excerpts(&Json::Array(older.to_vec()), &Json::Array(newer.to_vec()));
             let text = format!(
                 "the result joins {old} and {new}{} into one list, which is wrong for a position or a range",
@@ -268,24 +321,8 @@ impl Merger<'_> {
     }
 }
 
-/// The indexes of the items that are left when each of `others` has cancelled an equal one.
-fn surplus(items: &[Json<'_>], others: &[Json<'_>]) -> BTreeSet<usize> {
-    let mut unmatched = BTreeMap::<String, usize>::new();
-    others.iter().for_each(|other| *unmatched.entry(other.identity()).or_default() += 1);
-    let mut left = BTreeSet::new();
-    for (index, item) in items.iter().enumerate() {
-        match unmatched.get_mut(&item.identity()) {
-            Some(count) if *count > 0 => *count -= 1,
-            _ => _ = left.insert(index),
-        }
-    }
-    left
-}
-
-/// The ids that several of the items have.
-fn repeats(items: &[Json<'_>], by: &[String]) -> Vec<Vec<Option<String>>> {
-    let mut seen = BTreeSet::new();
-    items.iter().filter_map(|item| item.item_id(by)).filter(|id| !seen.insert(id.clone())).collect()
+fn child_path(path: &str, name: &str) -> String {
+    format!("{path}/{}", preview(name.as_bytes(), 60))
 }
 
 fn ambiguous(path: &str, by: &[String], older: &Json<'_>, newer: &Json<'_>) -> Problem {
