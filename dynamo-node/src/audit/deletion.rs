@@ -32,7 +32,13 @@ impl Auditor {
         resolve: &BulkResolve,
     ) -> Result<(), AuditError> {
         let BulkResolve { bucket, strategy, keys } = resolve;
-        let what = format!("resolve {} in bucket {bucket} by --{strategy}", count(*keys));
+        // The default strategy has no option.
+        let how = if strategy.as_str() == "three-way" {
+            "three-way merge".to_owned()
+        } else {
+            format!("--{strategy}")
+        };
+        let what = format!("resolve {} in bucket {bucket} by {how}", count(*keys));
         let request = json!({ "resolve_keys": resolve });
         let event = Event { request: Some(request), ..of_caller(AuditKind::Note, what, caller) };
         self.write_deletion(bucket, event).await.map(drop)
