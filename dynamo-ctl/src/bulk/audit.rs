@@ -19,9 +19,9 @@ pub(crate) async fn record_deletion(app: &mut App, bucket: &Name, prefix: Option
 }
 
 /// Like [`record_deletion`], with an entry for each bucket and its number of keys.
-pub(crate) async fn record_resolve(app: &mut App, strategy: &'static str, buckets: &BTreeMap<&Name, u64>) {
+pub(crate) async fn record_resolve(app: &mut App, strategy: &'static str, buckets: &BTreeMap<Name, u64>) {
     let strategy: Name = strategy.parse().expect("the name of an option is valid");
-    let queries = buckets.iter().map(|(&bucket, &keys)| {
+    let queries = buckets.iter().map(|(bucket, &keys)| {
         Query::ResolveStarting(BulkResolve { bucket: bucket.clone(), strategy: strategy.clone(), keys })
     });
     if !matches!(send(app, queries).await, Ok(true)) {

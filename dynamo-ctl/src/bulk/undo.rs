@@ -1,4 +1,4 @@
-//! Decides how to bring back the siblings that `conflict resolve --save` has replaced. Pure.
+//! Decides how to bring back the siblings that `conflict resolve` has replaced. Pure.
 
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::Sibling;

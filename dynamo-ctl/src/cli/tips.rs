@@ -388,7 +388,7 @@ mod tests {
             let shown = parse(typed).to_string();
             assert!(!shown.contains('`') && !shown.contains("similar"), "{typed}: {shown}");
         }
-        assert!(!parse("conflict resolve --all").to_string().contains("--null"));
+        assert!(!parse("conflict show --all").to_string().contains("--null"));
     }
 
     #[test]

@@ -59,6 +59,10 @@ const FILES: &[(&str, &str)] = &[
          defaults to `~/.cache`.",
     ),
     ("$XDG_CACHE_HOME/dynamo/completion/", "Names cached briefly for shell completion. Safe to delete."),
+    (
+        "$XDG_STATE_HOME/dynamo/undo/",
+        "The siblings that `conflict resolve` replaced, kept for 14 days. The variable defaults to `~/.local/state`.",
+    ),
 ];
 
 /// The completion script for a shell.

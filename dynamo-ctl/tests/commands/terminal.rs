@@ -11,3 +11,11 @@ pub(super) fn on_terminal(lab: &Lab, line: &str, answer: &str) -> Output {
     );
     lab.shell_in(lab.path(), &script, &[("LINE", line), ("SHELL", "/bin/sh")])
 }
+
+/// Like [`on_terminal`], but types all answers ahead, and then the end of the input.
+pub(super) fn typing(lab: &Lab, line: &str, answers: &str) -> Output {
+    let script = r#"rm -f ended
+        { printf '%s\4' "$ANSWERS"; until [ -e ended ]; do sleep 0.05; done; } |
+            { script -qefc "$LINE" /dev/null; status=$?; touch ended; exit $status; }"#;
+    lab.shell_in(lab.path(), script, &[("LINE", line), ("ANSWERS", answers), ("SHELL", "/bin/sh")])
+}

@@ -108,7 +108,7 @@ fn editor_resolves_or_writes_nothing() {
         ("true", "the file was not modified; nothing was written"),
         ("false", "the editor `false` failed"),
         ("truncate -s 0", "the file is empty; nothing was written"),
-        ("sed -i s/milk/cream/", "still contains conflict markers; nothing was written"),
+        ("sed -i s/milk/cream/", "is still a conflict marker; nothing was written"),
     ] {
         let left = edit(editor);
         assert_eq!(left.code, 9, "{editor}: {left:?}");

@@ -336,7 +336,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "command-failed",
-        "The merge command failed, or any part of it did, such as one stage of a pipeline.",
+        "The merge command or any part of it failed, or its output cannot replace the siblings.",
         NOTHING_WRITTEN,
         "See its standard error, printed before this error.",
     ),
@@ -363,13 +363,19 @@ pub(super) const ENTRIES: &[Entry] = &[
         "no-union",
         "The siblings cannot be merged as a union: they are not all JSON arrays or objects, or their fields or items conflict.",
         NOTHING_WRITTEN,
-        "Use --prefer newest for conflicting fields and items, or --with to run your own merge command.",
+        "Omit --union to merge three ways, or use --with to run your own merge command.",
+    ),
+    entry(
+        "undecided",
+        "The merge cannot decide some paths, because several siblings changed them or there is no ancestor.",
+        NOTHING_WRITTEN,
+        "Run `dynamo-ctl conflict resolve` on a terminal, which asks about each, or use --edit or --prefer newest:PATH.",
     ),
     entry(
         "siblings-changed",
         "The key's siblings have changed since you listed them.",
         NOTHING_WRITTEN,
-        "`dynamo-ctl conflict show` lists the current siblings, with their ids under KEEP.",
+        "`dynamo-ctl conflict show -o wide` lists the current siblings, with their labels under KEEP.",
     ),
     entry(
         "sibling-survived",

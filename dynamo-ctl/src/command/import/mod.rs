@@ -55,7 +55,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// or --siblings. All siblings of a line are preserved, including tombstones. Values keep their expiry time,
 /// and expired values are skipped.
 ///
-/// A file from `conflict resolve --save` undoes that resolve: the saved siblings replace its result. A later write
+/// A file that `conflict resolve` saved undoes that resolve: the saved siblings replace its result. A later write
 /// stays, and gets them as siblings unless the bucket is last-writer-wins. A key that was deleted later stays deleted.
 /// With --if-absent, --update, --siblings or another --bucket, such a file is imported like any other.
 ///

@@ -26,9 +26,9 @@ fn the_prompt_shows_results_that_are_computed_once() {
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
     import(&lab, "carts", &contents);
     let line = "rm -f runs; seq -f k%g 0 4 | dynamo-ctl conflict resolve -b carts --from - --save saved \
-                --with 'echo >> runs; printf run-$(wc -l < runs)'";
+                --with 'echo >> runs; printf [%s00] $(wc -l < runs)'";
     let declined = on_terminal(&lab, line, "echo n").expect_code(9);
-    for shown in ["5 keys in bucket carts", r#"["eggs",0]"#, r#"["bread",2]"#, "run-3"] {
+    for shown in ["5 keys in bucket carts", r#"["eggs",0]"#, r#"["bread",2]"#, "[300]"] {
         assert!(declined.text().contains(shown), "{shown}: {declined:?}");
     }
     assert_contents(&lab, "carts", &contents);
@@ -36,7 +36,7 @@ fn the_prompt_shows_results_that_are_computed_once() {
     on_terminal(&lab, line, "dynamo-ctl put -b carts k1 late; dynamo-ctl delete -b carts k2; echo y")
         .expect_code(3);
     let mut expected: Contents =
-        [0, 3, 4].map(|key| (format!("k{key}"), vec![format!("run-{}", key + 1).into_bytes()])).into();
+        [0, 3, 4].map(|key| (format!("k{key}"), vec![format!("[{}00]", key + 1).into_bytes()])).into();
     expected.insert("k1".to_owned(), [&contents["k1"][..], &[b"late".to_vec()]].concat());
     assert_contents(&lab, "carts", &expected);
     let audit = ctl(&lab, 0, "audit list --what resolve -o wide");
@@ -72,7 +72,7 @@ fn the_prompt_the_dry_run_and_the_summary_count_deletions_and_expiries() {
     assert!(before.contains(foreseen), "{before}");
     assert!(after.contains("100%  5 of 5 keys"), "{after}");
     let summary = "deletions overridden: 1; expiries changed: 1 (1 to an earlier time)";
-    assert_eq!(after.lines().last(), Some(summary), "{after}");
+    assert_eq!(after.lines().nth_back(1), Some(summary), "{after}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod bulk;
 mod causes;
 mod show;
+mod three_way;
 mod values;
 
 use std::collections::BTreeMap;

@@ -32,7 +32,7 @@ pub(super) fn generate(seeds: u64) -> (BTreeMap<String, Conflict>, Contents) {
 /// Resolves the contents in a new bucket.
 fn resolve(lab: &Lab, bucket: &str, contents: &Contents, how: &str, code: i32) -> Contents {
     import(lab, bucket, contents);
-    let editor = r#"VISUAL="sed -Ei -e 1,2d -e '/^=+ sibling 2/,\$d'""#;
+    let editor = r#"VISUAL="sed -Ei -e 1d -e '/^<{7,} sibling 1/d' -e '/^={7,} sibling 2/,/^>{7}/d'""#;
     let resolve = format!("{editor} dynamo-ctl conflict resolve -b {bucket} --from list --yes {how}");
     ctl(lab, code, &format!("keys -b {bucket} > list && {resolve}"));
     export(lab, bucket)

@@ -1,208 +1,158 @@
-//! Resolves the keys of `--from`, after showing the first results.
+//! Resolves many keys: first in batches, and then one by one those that the user wants to review.
 
-use std::collections::BTreeMap;
+use futures_util::stream::FuturesOrdered;
+use futures_util::{FutureExt, StreamExt};
 
-use dynamo_types::key::Value;
-use futures_util::{StreamExt, stream};
-
-use super::from::Target;
-use super::one::{KeyOutcome, Proposal, Resolver};
 use super::progress::KeyProgress;
-use super::report::{Report, Resolution};
-use super::strategy::{CONCURRENCY, Strategy};
-use super::warning::{self, WarningCounts};
-use crate::app::consent::{announce, can_prompt_on_tty, confirm_on_tty};
+use super::prompt::{self, GroupAnswers, Reviewed};
+use super::report::Report;
+use super::resolution::Resolution;
+use super::resolver::{KeyOutcome, Plan, Resolver};
+use super::strategy::Strategy;
+use super::targets::{Target, Targets};
+use super::undo::UndoFile;
 use crate::app::interrupt::Interrupt;
-use crate::bulk::audit::record_resolve;
-use crate::command::conflict::excerpt::excerpt;
-use crate::command::conflict::gzip;
-use crate::command::conflict::json::Json;
-use crate::output::terminal_columns;
 use crate::prelude::*;
 use crate::progress::Mode;
-use crate::text::aligned;
 
-/// With these limits, the prompt fits a terminal of 24 rows.
-const KEYS_SHOWN_MAX: usize = 3;
-const SIBLINGS_SHOWN_MAX: usize = 3;
+/// As many as an import has in flight.
+pub(super) const CONCURRENT_BATCHES: usize = 2;
 
-/// The columns before a value.
-const LABEL_WIDTH: usize = 26;
-
-/// The results that the user has confirmed.
-pub(super) type Shown = BTreeMap<Target, Proposal>;
-
-/// Announces the resolve, has it confirmed, and records it in the audit log.
-pub(super) async fn confirm(
-    app: &mut App,
-    resolver: &Resolver,
-    targets: &[Target],
-    assume_yes: bool,
-    mode: Mode,
-) -> Result<Shown, Stop> {
-    let mut buckets = BTreeMap::<&Name, u64>::new();
-    targets.iter().for_each(|target| *buckets.entry(&target.bucket).or_default() += 1);
-    let counts: Vec<_> =
-        buckets.iter().map(|(bucket, keys)| format!("{} in bucket {bucket}", count(*keys, "key"))).collect();
-    let effect = format!("{} {}", resolver.strategy.describe(), counts.join(", "));
-    announce(&mut app.output, &resolver.client.map().name, &effect);
-    let mut shown = Shown::new();
-    if !assume_yes && can_prompt_on_tty(&app.output) {
-        // An editor shows each result by itself.
-        if resolver.strategy != Strategy::Edit {
-            shown = show_first(&mut app.output, resolver, targets).await;
-        }
-        let forecast = forecast(&mut app.output, resolver, targets, mode).await?;
-        app.output.eprint(&forecast);
-        if resolver.save.is_none() {
-            app.output.note("without --save FILE, this cannot be undone");
-        }
-    }
-    let question = format!("resolve {}?", count(targets.len() as u64, "key"));
-    confirm_on_tty(&mut app.output, assume_yes, &question).await?;
-    record_resolve(app, resolver.strategy.option(), &buckets).await;
-    Ok(shown)
+/// Ctrl-C ends it between writes. A write that has begun is awaited, so that the summary is exact.
+pub(super) struct Bulk<'a> {
+    pub(super) resolver: &'a Resolver,
+    pub(super) interrupt: Interrupt,
+    pub(super) output: &'a mut Output,
+    pub(super) report: Report,
 }
 
-async fn show_first(output: &mut Output, resolver: &Resolver, targets: &[Target]) -> Shown {
-    let mut shown = Shown::new();
-    let mut failures = 0;
-    // A list that is used again begins with keys that are already resolved.
-    let mut reads = stream::iter(targets)
-        .map(|target| async move { (target, resolver.read(target).await) })
-        .buffered(CONCURRENCY);
-    let mut conflicts = Vec::new();
-    while conflicts.len() + failures < KEYS_SHOWN_MAX
-        && let Some((target, got)) = reads.next().await
-    {
-        match got {
-            Ok(got) => conflicts.extend((got.siblings.len() > 1).then_some((target, got))),
-            Err(problem) => {
-                failures += 1;
-                output.eprint(&[title(target), format!("  {}", problem.error)]);
+impl Bulk<'_> {
+    pub(super) async fn run(
+        mut self,
+        targets: &Targets,
+        answers: &GroupAnswers,
+        mode: Mode,
+    ) -> Result<Exit, Stop> {
+        self.interrupt.handle();
+        let to_review = self.in_batches(targets, answers, mode).await?;
+        self.review(&to_review).await?;
+        let undo_file = self.resolver.undo.as_ref().and_then(UndoFile::used_path);
+        self.report.end(self.output, targets.len(), undo_file)
+    }
+
+    /// Returns the keys that it left for review.
+    async fn in_batches(
+        &mut self,
+        targets: &Targets,
+        answers: &GroupAnswers,
+        mode: Mode,
+    ) -> Result<Targets, Stop> {
+        let resolver = self.resolver;
+        let interrupt = self.interrupt.clone();
+        // Programs run one at a time, because two of them may use one file or the terminal.
+        let concurrency = if resolver.strategy.is_external() { 1 } else { CONCURRENT_BATCHES };
+        // An edit is written before the next begins.
+        let batch_keys =
+            || if matches!(resolver.strategy, Strategy::Edit(_)) { 1 } else { resolver.batch_keys() };
+        let mut progress = KeyProgress::begin("resolve", targets.len(), mode, self.output)?;
+        let mut to_review = Targets::new();
+        let mut queue = targets.queue();
+        let mut running = FuturesOrdered::new();
+        loop {
+            while running.len() < concurrency
+                && interrupt.signalled().now_or_never().is_none()
+                && let Some(batch) = queue.take(batch_keys())?
+            {
+                running.push_back(resolve_batch(resolver, batch, &interrupt));
+            }
+            let Some((mut batch, outcomes)) = running.next().await else { break };
+            queue.put_back(batch.split_off(outcomes.len()));
+            for (target, outcome) in batch.iter().zip(outcomes) {
+                let has_failed = match &outcome {
+                    Ok(KeyOutcome::Undecided { undecided, .. }) if answers.wants_review(undecided) => {
+                        to_review.push(target)?;
+                        false
+                    }
+                    _ => self.record(target, outcome)?,
+                };
+                progress.advance(has_failed);
+            }
+            progress.show(self.output)?;
+        }
+        progress.end();
+        Ok(to_review)
+    }
+
+    /// Each key is read just before its questions and written just after, so that quitting loses no answer.
+    async fn review(&mut self, targets: &Targets) -> Result<(), Stop> {
+        let resolver = self.resolver;
+        let Strategy::ThreeWay(three_way) = &resolver.strategy else { return Ok(()) };
+        let mut queue = targets.queue();
+        let mut number = 0;
+        let mut has_quit = false;
+        while let Some(batch) = queue.take(if has_quit { resolver.batch_keys() } else { 1 })? {
+            number += 1;
+            let decide = async {
+                let mut plans = resolver.plan_batch(&batch).await;
+                if !has_quit && let ([target], [Plan::Undecided(got, _)]) = (&batch[..], &plans[..]) {
+                    let map = resolver.client.map();
+                    let position = Some((number, targets.len()));
+                    match prompt::review(self.output, three_way, (target, got), &map, position).await {
+                        Ok(Reviewed::Decided(choice)) => {
+                            plans = vec![resolver.plan_choice(target, got.clone(), choice)];
+                        }
+                        Ok(Reviewed::Skipped) => {}
+                        Ok(Reviewed::Quit) => has_quit = true,
+                        Err(problem) => plans = vec![Plan::Fail(problem)],
+                    }
+                }
+                plans
+            };
+            let Some(plans) = unless_interrupted(&self.interrupt, decide).await else {
+                // The summary must not continue the line of a question.
+                self.output.eprint(&[String::new()]);
+                break;
+            };
+            for (target, outcome) in batch.iter().zip(resolver.apply(&batch, plans).await) {
+                self.record(target, outcome)?;
             }
         }
+        Ok(())
     }
-    drop(reads);
-    for (target, got) in conflicts {
-        let proposal = resolver.propose(target, got).await;
-        let kinds = proposal.choice.as_ref().map_or_default(|choice| warning::kinds(&choice.warnings));
-        let heading = format!("{}  {}", title(target), warning::names(&kinds)).trim_end().to_owned();
-        output.eprint(&[vec![heading], describe(&proposal)].concat());
-        shown.insert(target.clone(), proposal);
-    }
-    shown
-}
 
-/// Counts the warnings of all keys, because the first few may have none.
-async fn forecast(
-    output: &mut Output,
-    resolver: &Resolver,
-    targets: &[Target],
-    mode: Mode,
-) -> std::io::Result<Vec<String>> {
-    let mut progress = KeyProgress::begin("check", targets.len(), mode, output)?;
-    let mut all = stream::iter(targets).map(|target| resolver.foresee(target)).buffer_unordered(CONCURRENCY);
-    let mut counts = WarningCounts::default();
-    let mut failures = 0;
-    while let Some(warnings) = all.next().await {
-        match &warnings {
-            Some(warnings) => counts.add(&warning::kinds(warnings)),
-            None => failures += 1,
+    /// Returns whether the key failed.
+    fn record(&mut self, target: &Target, outcome: Result<KeyOutcome, Problem>) -> Result<bool, Stop> {
+        // A missing key fails if it was listed, because the list may have been misread.
+        let is_missing = matches!(outcome, Ok(KeyOutcome::NoConflict { siblings: 0 }));
+        let mut resolution = Resolution::new(target, outcome);
+        if is_missing && self.report.is_of_list {
+            resolution = resolution.key_not_found(target);
         }
-        progress.advance(warnings.is_none(), output)?;
-    }
-    progress.end();
-    let mut lines = counts.lines(true);
-    lines.extend(
-        (failures > 0).then(|| format!("keys that are missing, or cannot be read or merged: {failures}")),
-    );
-    Ok(lines)
-}
-
-fn title(target: &Target) -> String {
-    format!("{}/{}", target.bucket, preview(target.key.as_bytes(), 60))
-}
-
-/// A line for each sibling, and one for the result.
-fn describe(Proposal { got, choice }: &Proposal) -> Vec<String> {
-    let width = terminal_columns().unwrap_or(0).max(80) - LABEL_WIDTH;
-    let values: Vec<_> = got.siblings.iter().flat_map(|sibling| &sibling.value).map(summarise).collect();
-    let row = |label: &str, value: Option<&Value>| {
-        let (size, text) = value.map_or_else(|| (String::new(), b"(deleted)".to_vec()), summarise);
-        vec![
-            format!("  {label}"),
-            size,
-            excerpt(&text, values.iter().map(|(_, text)| text.as_slice()), width),
-        ]
-    };
-    let numbered = (1..=SIBLINGS_SHOWN_MAX).zip(&got.siblings);
-    let mut rows: Vec<_> =
-        numbered.map(|(number, sibling)| row(&format!("sibling {number}"), sibling.value.as_ref())).collect();
-    let more = got.siblings.len() - rows.len();
-    rows.extend((more > 0).then(|| vec![format!("  {more} more")]));
-    rows.push(match choice {
-        Ok(choice) => row("result", choice.value.as_ref()),
-        Err(problem) => vec!["  result".to_owned(), "none".to_owned(), problem.error.clone()],
-    });
-    aligned(&rows)
-}
-
-/// A value's size and text. JSON gets one notation, so that a result lines up with its siblings.
-fn summarise(value: &Value) -> (String, Vec<u8>) {
-    let bytes = format_bytes(value.len() as u64);
-    let text = gzip::whole_text(value.as_bytes()).unwrap_or_else(|| value.as_bytes().to_vec());
-    let Ok(json) = Json::parse(&text) else { return (bytes, text) };
-    let size = if let Json::Array(items) = &json { count(items.len() as u64, "item") } else { bytes };
-    (size, json.pretty().lines().map(str::trim_start).collect::<String>().into_bytes())
-}
-
-pub(super) async fn resolve(
-    app: &mut App,
-    resolver: &Resolver,
-    targets: &[Target],
-    mut shown: Shown,
-    mut report: Report,
-    mode: Mode,
-) -> Result<Exit, Stop> {
-    let interrupt = app.interrupt.clone();
-    interrupt.handle();
-    let mut progress = KeyProgress::begin("resolve", targets.len(), mode, &mut app.output)?;
-    let mut resolutions = stream::iter(targets)
-        .map(|target| resolve_listed(resolver, target, shown.remove(target), &interrupt))
-        .buffered(resolver.strategy.concurrency());
-    while let Some(resolution) = resolutions.next().await {
-        let Some(resolution) = resolution else {
-            report.skip();
-            continue;
-        };
-        progress.advance(resolution.has_failed(), &mut app.output)?;
-        match report.take(&mut app.output, resolution) {
+        let has_failed = resolution.has_failed();
+        match self.report.take(self.output, resolution) {
             // A closed pipe exits 0, so it must not leave the work half done.
-            Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe && !resolver.dry_run => {}
+            Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe && !self.resolver.is_dry_run() => {}
             printed => printed?,
         }
+        Ok(has_failed)
     }
-    progress.end();
-    app.if_interrupted = None;
-    report.end(&mut app.output)
 }
 
-/// `None` if Ctrl-C came before the write. A write that has begun is awaited, so that the summary is exact.
-async fn resolve_listed(
+/// Returns the keys, and the outcomes of the first of them. The others were not attempted.
+async fn resolve_batch(
     resolver: &Resolver,
-    target: &Target,
-    shown: Option<Proposal>,
+    targets: Vec<Target>,
     interrupt: &Interrupt,
-) -> Option<Resolution> {
-    let plan = tokio::select! {
+) -> (Vec<Target>, Vec<Result<KeyOutcome, Problem>>) {
+    let plans = unless_interrupted(interrupt, resolver.plan_batch(&targets)).await.unwrap_or_default();
+    let outcomes = resolver.apply(&targets, plans).await;
+    (targets, outcomes)
+}
+
+async fn unless_interrupted<T>(interrupt: &Interrupt, work: impl Future<Output = T>) -> Option<T> {
+    tokio::select! {
         biased;
-        () = interrupt.signalled() => return None,
-        plan = resolver.plan(target, shown) => plan,
-    };
-    let result = async { resolver.apply(target, plan?).await }.await;
-    // A missing key fails, because the list may have been misread.
-    let is_missing = matches!(result, Ok(KeyOutcome::NoConflict { siblings: 0 }));
-    let resolution = Resolution::new(target, result);
-    Some(if is_missing { resolution.key_not_found(target) } else { resolution })
+        () = interrupt.signalled() => None,
+        done = work => Some(done),
+    }
 }

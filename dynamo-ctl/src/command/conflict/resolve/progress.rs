@@ -39,25 +39,24 @@ pub(super) struct KeyProgress {
 }
 
 impl KeyProgress {
-    pub(super) fn begin(
-        step: &'static str,
-        keys: usize,
-        mode: Mode,
-        output: &mut Output,
-    ) -> io::Result<Self> {
-        let report = KeysReport { step, total: keys as u64, done: 0, failed: 0, time_left_ms: None };
+    pub(super) fn begin(step: &'static str, keys: u64, mode: Mode, output: &mut Output) -> io::Result<Self> {
+        let report = KeysReport { step, total: keys, done: 0, failed: 0, time_left_ms: None };
         let mut display = Display::new(mode, output);
         display.show(&report, output)?;
         Ok(Self { display, report, began: Instant::now() })
     }
 
-    pub(super) fn advance(&mut self, has_failed: bool, output: &mut Output) -> io::Result<()> {
+    pub(super) fn advance(&mut self, has_failed: bool) {
+        self.report.done += 1;
+        self.report.failed += u64::from(has_failed);
+    }
+
+    pub(super) fn show(&mut self, output: &mut Output) -> io::Result<()> {
         let report = &mut self.report;
-        report.done += 1;
-        report.failed += u64::from(has_failed);
         let left = report.total - report.done;
+        let elapsed_ms = in_ms(self.began.elapsed());
         report.time_left_ms =
-            (left > 0).then(|| in_ms(self.began.elapsed()).saturating_mul(left) / report.done);
+            if left > 0 { elapsed_ms.saturating_mul(left).checked_div(report.done) } else { None };
         self.display.show(report, output)
     }
 

@@ -1,11 +1,13 @@
 //! Strategies for merging siblings into one value.
 
-use clap::ValueEnum;
+use std::sync::Arc;
+
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::{Got, Sibling};
 
-use super::draft::{self, Draft};
-use super::from::Target;
+use super::draft::{self, Draft, Streams};
+use super::targets::Target;
+use super::three_way::{ThreeWay, Undecided};
 use super::union::{Union, United};
 use super::warning::Warning;
 use super::with;
@@ -13,27 +15,25 @@ use crate::data::expiry::later;
 use crate::prelude::*;
 use crate::schema::sibling::names;
 
-/// How a union decides between versions that it cannot merge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(in crate::command::conflict) enum Prefer {
-    /// Use the version from the newest sibling.
-    Newest,
-}
+/// Larger keys are merged on another thread, so that Ctrl-C is noticed. For smaller ones, that costs more than the merge.
+const INLINE_BYTES_MAX: usize = 16 << 10;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Strategy {
+    /// Take what each sibling changed in the common ancestor.
+    ThreeWay(Arc<ThreeWay>),
     /// Keep the sibling with this label.
     Keep(String),
     /// Keep the sibling with the latest timestamp.
     Newest,
     /// Merge the siblings as JSON.
-    Union(Union),
+    Union(Arc<Union>),
     /// Replace the siblings with a tombstone.
     Delete,
     /// Use the output of this shell command.
     With(String),
-    /// Let the user merge the siblings in an editor.
-    Edit,
+    /// Let the user finish a three-way merge in an editor.
+    Edit(Arc<ThreeWay>),
 }
 
 /// The write that a strategy has chosen.
@@ -48,39 +48,55 @@ pub(super) struct Choice {
     pub(super) draft: Option<Draft>,
 }
 
+impl Choice {
+    /// A value that is made from all siblings.
+    pub(super) fn merged(value: Option<Value>, got: &Got) -> Self {
+        Self { value, expires_ms: latest_expiry(&got.siblings), ..Self::default() }
+    }
+
+    /// Keeps the edited file, if any, and names it in the problem.
+    pub(super) fn keep_edits(self, problem: Problem) -> Problem {
+        match self.draft {
+            Some(draft) => draft.keep(problem),
+            None => problem,
+        }
+    }
+}
+
+pub(super) enum Verdict {
+    Decided(Choice),
+    Undecided(Undecided),
+}
+
 impl Strategy {
     /// The verb phrase for prompts and dry runs.
     pub(super) fn describe(&self) -> &'static str {
         match self {
             Self::Keep(_) => "keep one sibling of",
             Self::Newest => "keep the newest sibling of",
-            Self::Union(_) => "merge the siblings of",
+            Self::ThreeWay(_) | Self::Union(_) => "merge the siblings of",
             Self::Delete => "delete",
             Self::With(_) => "run the merge command on",
-            Self::Edit => "edit",
+            Self::Edit(_) => "edit",
         }
     }
 
-    /// The option that selects it, for the audit log.
+    /// Its name in the audit log.
     pub(super) fn option(&self) -> &'static str {
         match self {
+            Self::ThreeWay(_) => "three-way",
             Self::Keep(_) => "keep",
             Self::Newest => "newest",
             Self::Union(_) => "union",
             Self::Delete => "delete",
             Self::With(_) => "with",
-            Self::Edit => "edit",
+            Self::Edit(_) => "edit",
         }
     }
 
     /// Whether a program makes the value.
     pub(super) fn is_external(&self) -> bool {
-        matches!(self, Self::With(_) | Self::Edit)
-    }
-
-    /// How many keys to resolve concurrently. Editors and merge commands run one at a time.
-    pub(super) fn concurrency(&self) -> usize {
-        if self.is_external() { 1 } else { CONCURRENCY }
+        matches!(self, Self::With(_) | Self::Edit(_))
     }
 
     /// Computes the value that replaces the siblings.
@@ -89,26 +105,47 @@ impl Strategy {
         target: &Target,
         got: &Got,
         map: &ClusterMap,
-    ) -> Result<Choice, Problem> {
-        match self {
-            Self::Keep(name) => Ok(kept(find_by_label(got, name)?)),
-            Self::Newest => Ok(newest(&got.siblings).map_or_else(Choice::default, kept)),
+    ) -> Result<Verdict, Problem> {
+        let choice = match self {
+            Self::ThreeWay(three_way) => return compute(Arc::clone(three_way), got, merge_three_ways).await,
+            Self::Keep(name) => kept(find_by_label(got, name)?),
+            Self::Newest => newest(&got.siblings).map_or_else(Choice::default, kept),
             Self::Union(union) => {
-                let United { value, warnings, .. } = union.merge(&got.siblings)?;
-                Ok(Choice { value, expires_ms: latest_expiry(&got.siblings), warnings, draft: None })
+                let merge = |union: &Union, got: &Got| union.merge(&got.siblings);
+                let United { value, warnings } = compute(Arc::clone(union), got, merge).await??;
+                Choice { warnings, ..Choice::merged(value, got) }
             }
-            Self::Delete => Ok(Choice::default()),
-            Self::With(command) => {
-                let value = with::run(command, target, got, map).await?;
-                Ok(Choice {
-                    value: Some(value),
-                    expires_ms: latest_expiry(&got.siblings),
-                    ..Choice::default()
-                })
+            Self::Delete => Choice::default(),
+            Self::With(command) => Choice::merged(Some(with::run(command, target, got, map).await?), got),
+            Self::Edit(three_way) => {
+                let (merge, warnings) = compute(Arc::clone(three_way), got, ThreeWay::merge).await?;
+                Choice { warnings, ..draft::edit(target, got, map, &merge, Streams::Inherited).await? }
             }
-            Self::Edit => draft::edit(target, got, map).await,
-        }
+        };
+        Ok(Verdict::Decided(choice))
     }
+}
+
+fn merge_three_ways(three_way: &ThreeWay, got: &Got) -> Verdict {
+    let (merge, warnings) = three_way.merge(got);
+    match merge.value() {
+        Ok(value) => Verdict::Decided(Choice { warnings, ..Choice::merged(value, got) }),
+        Err(_) => Verdict::Undecided(Undecided::of(&merge)),
+    }
+}
+
+async fn compute<O: Send + Sync + 'static, T: Send + 'static>(
+    options: Arc<O>,
+    got: &Got,
+    merge: fn(&O, &Got) -> T,
+) -> Result<T, Problem> {
+    if got.value_bytes() <= INLINE_BYTES_MAX {
+        return Ok(merge(&options, got));
+    }
+    let got = got.clone();
+    tokio::task::spawn_blocking(move || merge(&options, &got)).await.map_err(|error| {
+        Problem::new(Exit::Other, "internal", "the merge failed unexpectedly").because(error.to_string())
+    })
 }
 
 /// Finds a sibling by label. No label matches if the siblings have changed since it was shown.
@@ -117,7 +154,7 @@ fn find_by_label<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
     known.map(|(_, sibling)| sibling).ok_or_else(|| {
         Problem::new(Exit::Conflict, "siblings-changed", format!("no sibling has the label `{name}`"))
             .because("all labels change when the siblings do, so that an unseen write is never replaced")
-            .with_hint("run `dynamo-ctl conflict show` to see the current labels under KEEP")
+            .with_hint("run `dynamo-ctl conflict show -o wide` to see the current labels under KEEP")
     })
 }
 
@@ -133,16 +170,13 @@ pub(super) fn latest_expiry(siblings: &[Sibling]) -> Option<u64> {
 }
 
 /// Sort key for siblings: wall-clock time, with the dot as a tie-breaker.
-pub(in crate::command::conflict) fn age(sibling: &Sibling) -> (u64, u64, u64) {
+pub(super) fn age(sibling: &Sibling) -> (u64, u64, u64) {
     (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter)
 }
 
 fn newest(siblings: &[Sibling]) -> Option<&Sibling> {
     siblings.iter().max_by_key(|sibling| age(sibling))
 }
-
-/// How many keys the built-in strategies resolve concurrently.
-pub(super) const CONCURRENCY: usize = 8;
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,7 @@ pub(in crate::command::conflict) const EXPIRY_TOLERANCE_MS: u64 = 1_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(in crate::command::conflict) enum WarningKind {
+pub(super) enum WarningKind {
     /// A tombstone is replaced with a value.
     DeletionOverridden,
     /// The result expires before one of the values.
@@ -24,9 +24,9 @@ pub(in crate::command::conflict) enum WarningKind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::command::conflict) struct Warning {
-    pub(in crate::command::conflict) kind: WarningKind,
-    pub(in crate::command::conflict) text: String,
+pub(super) struct Warning {
+    pub(super) kind: WarningKind,
+    pub(super) text: String,
 }
 
 /// The distinct kinds, in order.

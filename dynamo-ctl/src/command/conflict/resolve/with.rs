@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use dynamo_types::key::{VALUE_BYTES_MAX, Value};
-use dynamo_types::wire::client::{Got, Sibling};
+use dynamo_types::wire::client::{Ancestor, Got};
 use serde_json::value::{RawValue, to_raw_value};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::process::ChildStdout;
+use tokio::process::{ChildStdin, ChildStdout};
 
-use super::from::Target;
+use super::json_type::JsonTypes;
 use super::shell;
+use super::targets::Target;
 use crate::command::conflict::gzip;
 use crate::command::conflict::json::{BYTE_ORDER_MARK, Json, number};
 use crate::prelude::*;
@@ -24,6 +25,16 @@ struct SiblingInput<'a> {
     sibling: SiblingForm,
 }
 
+/// The field `ancestor`, or an entry of `ancestors`.
+#[derive(Serialize)]
+struct AncestorInput {
+    value: JsonBytes,
+    json: Option<Box<RawValue>>,
+    written_ms: u64,
+    /// The numbers of the siblings with which this line's sibling shares it.
+    siblings: Vec<usize>,
+}
+
 /// Runs the merge command and returns its output. Fails if the command fails or prints nothing.
 pub(super) async fn run(
     command: &str,
@@ -31,19 +42,12 @@ pub(super) async fn run(
     got: &Got,
     map: &ClusterMap,
 ) -> Result<Value, Problem> {
-    let payload = encode_input(target, got, map)
-        .map_err(|error| failed("input could not be encoded").because(error.to_string()))?;
     let mut child =
         shell::spawn(command).map_err(|error| failed("could not be started").because(error.to_string()))?;
     let input = child.stdin.take();
     let output = child.stdout.take();
-    let write_input = async move {
-        if let Some(mut input) = input {
-            // The command may legitimately exit without reading all of its input.
-            let _ = input.write_all(payload.as_bytes()).await;
-        }
-    };
-    let ((), merged) = tokio::join!(write_input, read_output(output));
+    let (encoded, merged) = tokio::join!(write_input(input, target, got, map), read_output(output));
+    encoded.map_err(|error| failed("input could not be encoded").because(error.to_string()))?;
     let status =
         child.wait().await.map_err(|error| failed("returned no exit status").because(error.to_string()))?;
     let merged = merged.map_err(|error| failed("output could not be read").because(error.to_string()))?;
@@ -59,6 +63,15 @@ pub(super) async fn run(
     if merged.is_empty() {
         return Err(failed("printed nothing")
             .with_hint("use --delete to delete the key, or `put --update` to write an empty value"));
+    }
+    if let Some(types) = JsonTypes::of(&got.siblings) {
+        types.check(&merged).map_err(|found| {
+            failed(&format!("printed {found}"))
+                .because("the result must have the JSON type of the siblings")
+                .with_hint(
+                    "check its field names, and that it prints one value; jq needs -s to read all siblings",
+                )
+        })?;
     }
     check_numbers(got, &merged)?;
     Ok(Value::from(merged))
@@ -92,24 +105,57 @@ fn failed(how: &str) -> Problem {
 }
 
 /// The field `json`. It is null if a parser would silently drop a part of the value.
-fn json_of(sibling: &Sibling) -> Option<Box<RawValue>> {
-    let bytes = sibling.value.as_ref()?.as_bytes();
+fn json_of(value: &Value) -> Option<Box<RawValue>> {
+    let bytes = value.as_bytes();
     let json = Json::parse(bytes).ok()?;
     let is_plain = json.is_interoperable() && !bytes.starts_with(BYTE_ORDER_MARK.as_bytes());
     if is_plain { RawValue::from_string(json.to_string()).ok() } else { None }
 }
 
-/// Encodes the siblings as JSON lines.
-fn encode_input(target: &Target, got: &Got, map: &ClusterMap) -> std::io::Result<String> {
-    let line = |(sibling, source): (SiblingForm, &Sibling)| {
-        let input = SiblingInput { bucket: &target.bucket, key: target.key.as_bytes().into(), sibling };
-        // `json` is added last, because ordinary output would round its numbers.
-        let mut fields: BTreeMap<String, Box<RawValue>> =
-            serde_json::from_str(&Output::json_text(SiblingForm::KIND, &input)?)?;
-        fields.insert("json".to_owned(), to_raw_value(&json_of(source))?);
-        Ok(serde_json::to_string(&fields)? + "\n")
-    };
-    SiblingForm::all(&got.siblings, map).into_iter().zip(&got.siblings).map(line).collect()
+/// Writes a JSON line for each sibling.
+async fn write_input(
+    input: Option<ChildStdin>,
+    target: &Target,
+    got: &Got,
+    map: &ClusterMap,
+) -> std::io::Result<()> {
+    let Some(mut input) = input else { return Ok(()) };
+    for (index, sibling) in SiblingForm::all(&got.siblings, map).into_iter().enumerate() {
+        let fields = SiblingInput { bucket: &target.bucket, key: target.key.as_bytes().into(), sibling };
+        // The command may legitimately exit without reading all of its input.
+        if input.write_all(encode_line(&fields, got, index)?.as_bytes()).await.is_err() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn encode_line(input: &SiblingInput<'_>, got: &Got, index: usize) -> std::io::Result<String> {
+    // The parsed values are added last, because ordinary output would round their numbers.
+    let mut fields: BTreeMap<String, Box<RawValue>> =
+        serde_json::from_str(&Output::json_text(SiblingForm::KIND, input)?)?;
+    let value = got.siblings.get(index).and_then(|sibling| sibling.value.as_ref());
+    fields.insert("json".to_owned(), to_raw_value(&value.and_then(json_of))?);
+    let mut ancestors: Vec<_> = got.ancestors.iter().filter_map(|one| ancestor_input(one, index)).collect();
+    let all_pairs = got.siblings.len() * got.siblings.len().saturating_sub(1) / 2;
+    let is_common = got.ancestors.iter().any(|ancestor| ancestor.pairs.len() == all_pairs);
+    let common = if is_common { ancestors.pop() } else { None };
+    fields.insert("ancestor".to_owned(), to_raw_value(&common)?);
+    fields.insert("ancestors".to_owned(), to_raw_value(&ancestors)?);
+    Ok(serde_json::to_string(&fields)? + "\n")
+}
+
+/// `None` unless it is an ancestor of the sibling with this index.
+fn ancestor_input(ancestor: &Ancestor, index: usize) -> Option<AncestorInput> {
+    let own_pairs = ancestor.pairs.iter().filter(|(one, other)| *one == index || *other == index);
+    let siblings: Vec<_> =
+        own_pairs.map(|&(one, other)| 1 + if one == index { other } else { one }).collect();
+    (!siblings.is_empty()).then(|| AncestorInput {
+        value: ancestor.value.as_bytes().into(),
+        json: json_of(&ancestor.value),
+        written_ms: ancestor.wall_ms,
+        siblings,
+    })
 }
 
 #[cfg(test)]
@@ -121,9 +167,12 @@ mod tests {
     use crate::tests::siblings;
 
     async fn run_merge(command: &str) -> Result<String, Problem> {
-        let got = siblings::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None]);
+        run_on(command, &siblings::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None])).await
+    }
+
+    async fn run_on(command: &str, got: &Got) -> Result<String, Problem> {
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };
-        let merged = run(command, &target, &got, &crate::schema::sample::map()).await?;
+        let merged = run(command, &target, got, &crate::schema::sample::map()).await?;
         Ok(String::from_utf8(merged.as_bytes().to_vec()).unwrap())
     }
 
@@ -145,6 +194,49 @@ mod tests {
             "milk\neggs\n",
             "byte for byte, input unread"
         );
+    }
+
+    #[tokio::test]
+    async fn ancestors_are_fields_and_never_lines() {
+        let mut got = siblings::got(&[Some(b"a"), Some(b"b"), Some(b"c")]);
+        let ancestor = |value: &'static str, pairs: &[(usize, usize)]| Ancestor {
+            value: value.into(),
+            wall_ms: 7,
+            pairs: pairs.to_vec(),
+        };
+        let lines = async |got: &Got| -> Vec<Json> {
+            run_on("cat", got)
+                .await
+                .unwrap()
+                .lines()
+                .map(|line| serde_json::from_str(line).unwrap())
+                .collect()
+        };
+        got.ancestors = vec![ancestor("[1]", &[(0, 1), (0, 2), (1, 2)])];
+        let common = lines(&got).await;
+        assert_eq!(common.iter().map(|line| &line["ancestor"]["json"][0]).collect::<Vec<_>>(), [1, 1, 1]);
+
+        got.ancestors = vec![ancestor("[1]", &[(0, 1), (0, 2)]), ancestor("[2]", &[(1, 2)])];
+        let last = lines(&got).await.remove(2);
+        assert_eq!(last["ancestor"], Json::Null, "an older ancestor would bring back a removed item");
+        let entry =
+            |index: usize| [&last["ancestors"][index]["json"][0], &last["ancestors"][index]["siblings"][0]];
+        assert_eq!([entry(0), entry(1)], [[1, 1], [2, 2]]);
+    }
+
+    #[tokio::test]
+    async fn json_is_replaced_only_with_json_of_its_type() {
+        let got = siblings::got(&[Some(br#"{"a":1}"#), Some(br#"{"a":2}"#), None]);
+        for (command, found) in [
+            ("echo null", "printed null, not a JSON object"),
+            ("echo []", "printed an array, not a JSON object"),
+            ("echo {}; echo {}", "printed invalid JSON (trailing characters"),
+            ("echo {", "printed invalid JSON"),
+        ] {
+            let refused = run_on(command, &got).await.unwrap_err();
+            assert!(refused.error.contains(found), "{refused:?}");
+        }
+        assert_eq!(run_on("echo {}", &got).await.unwrap(), "{}\n");
     }
 
     #[tokio::test]

@@ -12,7 +12,7 @@ use dynamo_types::shell::quoted;
 use dynamo_types::wire::client::Sibling;
 
 use self::index::{Index, ItemId, Items, Surplus};
-use super::strategy::{Prefer, age};
+use super::strategy::age;
 use super::warning::{Warning, WarningKind};
 use crate::command::conflict::excerpt::excerpt;
 use crate::command::conflict::json::items::identifying_field;
@@ -30,6 +30,12 @@ const WARNINGS_MAX: usize = 5;
 
 /// The field that identifies items is guessed from at most this many of the result's.
 const SAMPLE_ITEMS_MAX: usize = 1_000;
+
+/// How a union decides between versions that it cannot merge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Prefer {
+    Newest,
+}
 
 /// The options of `--union`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -196,7 +202,7 @@ impl Merger<'_> {
                 format!("the siblings differ{at}: {old} and {new}"),
             )
             .because("these values cannot be merged")
-            .with_hint("use --prefer newest to keep the newer one")),
+            .with_hint("omit --union to merge three ways, or use --prefer newest to keep the newer one")),
         }
     }
 
