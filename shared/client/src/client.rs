@@ -205,7 +205,7 @@ impl Client {
         value: Value,
         options: &PutOptions,
     ) -> Result<Written, ClientError> {
-        self.write(bucket, key, Some(value), None, options).await
+        self.write(bucket, key, Some(value), options).await
     }
 
     /// Writes a tombstone that replaces the versions that [`DeleteOptions::context`] covers.
@@ -217,22 +217,21 @@ impl Client {
     ) -> Result<Written, ClientError> {
         let DeleteOptions { context, w, strict, durability, timeout } = options.clone();
         let options = PutOptions { context, w, strict, durability, timeout, time_to_live: None };
-        self.write(bucket, key, None, None, &options).await
+        self.write(bucket, key, None, &options).await
     }
 
-    pub(crate) async fn write(
+    async fn write(
         &self,
         bucket: &Name,
         key: &Key,
         value: Option<Value>,
-        origin: Option<Origin>,
         options: &PutOptions,
     ) -> Result<Written, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, put) = self.build_put(bucket, key, value, options).await?;
         let token = Token::of(put.bucket, key);
         let mut call = call(Verb::Put(put))?;
-        call.options.stamping = self.stamping(origin);
+        call.options.stamping = self.stamping(None);
         self.send_put(&map, token, Call { writes_at: Some(token), ..call }, deadline).await
     }
 

@@ -73,7 +73,7 @@ impl Client {
 
 #[doc(hidden)]
 impl BatchWrite {
-    /// Writes an existing version again, as [`Client::put_backdated`] does.
+    /// Writes with this timestamp, as a restore does. Under last-writer-wins it then loses to newer writes.
     #[must_use]
     pub fn with_origin(self, origin: Option<Origin>) -> Self {
         Self { origin, ..self }

@@ -3,17 +3,17 @@
 use std::net::SocketAddr;
 
 use dynamo_types::id::Name;
-use dynamo_types::key::{Key, Value};
+use dynamo_types::key::Key;
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::{Got, Written};
-use dynamo_types::wire::rpc::{Answer, Options, Origin, Verb};
+use dynamo_types::wire::client::Got;
+use dynamo_types::wire::rpc::{Answer, Options, Verb};
 use dynamo_types::wire::update::{Operation, Precondition, Updated};
 use tokio::time::Instant;
 
 use crate::client::{Client, call, can_fail_over};
 use crate::conditional::ConditionalOptions;
 use crate::error::ClientError;
-use crate::options::{GetOptions, PutOptions};
+use crate::options::GetOptions;
 use crate::request::call::{Call, Completed, any_type};
 use crate::types::ConvergentOptions;
 
@@ -37,21 +37,6 @@ impl Client {
         options: &GetOptions,
     ) -> Vec<Result<Got, ClientError>> {
         self.read_batch(keys, options, any_type()).await
-    }
-
-    /// Rewrites an existing version, as a restore does. A `value` of `None` writes a tombstone.
-    ///
-    /// It replaces only the versions that the context covers. Under last-writer-wins it keeps its original
-    /// timestamp, so it loses to newer writes.
-    pub async fn put_backdated(
-        &self,
-        bucket: &Name,
-        key: &Key,
-        value: Option<Value>,
-        origin: Origin,
-        options: &PutOptions,
-    ) -> Result<Written, ClientError> {
-        self.write(bucket, key, value, Some(origin), options).await
     }
 
     /// Runs operations on one key atomically, if all conditions hold.
