@@ -13,6 +13,7 @@ use super::op::Minters;
 use super::sweep::{Sweep, sweep};
 use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined};
+use crate::record::Pins;
 use crate::record::row::Row;
 use crate::time::Timestamp;
 
@@ -84,7 +85,38 @@ pub fn quarantine(
         if let Some(before) = store.quarantine_entry(&row)?.and_then(|before| before.record) {
             entry.record = Some(joined(entry.record.take(), &before));
         }
+        if let Some(record) = entry.record.as_mut().map(Arc::make_mut) {
+            // Only its values are ever read, and its format has no place for these.
+            record.pins = Pins::default();
+        }
         changes.push(Change::QuarantineEntry { row, entry: Some(entry) });
     }
     Ok((put, changes))
+}
+
+#[cfg(test)]
+mod tests {
+    use dynamo_types::id::{BucketId, RequestId};
+    use dynamo_types::key::Key;
+    use dynamo_types::token::Token;
+    use dynamo_types::wire::protocol::{decode_plain, encode_plain};
+
+    use super::*;
+    use crate::record::Record;
+    use crate::store::MemoryStore;
+
+    #[test]
+    fn a_record_with_pins_fits_the_format_of_the_quarantine() {
+        let mut record = Record::default();
+        record.pin(RequestId(1), 0);
+        let mut store = MemoryStore::default();
+        store.objects.insert(Row::new(BucketId(1), Key::new("cart").unwrap()), Arc::new(record));
+        let arc = TokenRange { first: Token(0), last: Token(u128::MAX) };
+        let step = Quarantine { partition: PartitionId(0), arc, to: 2, rows_max: 8, at: Timestamp(0) };
+        let (_, changes) = quarantine(&step, &store, &mut Minters::new()).unwrap();
+        let Some(Change::QuarantineEntry { entry: Some(entry), .. }) = changes.last() else {
+            panic!("{changes:?}")
+        };
+        assert_eq!(decode_plain("entry", &encode_plain(entry)).as_ref(), Ok(entry));
+    }
 }
