@@ -132,7 +132,9 @@ impl ReplyTo {
             Self::Batch(task, operation) => {
                 operation.end_request(&response.result, response.timing, 0);
                 if let Ok(Answer::Got(got)) = &mut response.result {
-                    for value in got.siblings.iter_mut().flat_map(|sibling| &mut sibling.value) {
+                    let siblings = got.siblings.iter_mut().flat_map(|sibling| &mut sibling.value);
+                    for value in siblings.chain(got.ancestors.iter_mut().map(|ancestor| &mut ancestor.value))
+                    {
                         value.0 = memory.charge_reply(std::mem::take(&mut value.0));
                     }
                 }

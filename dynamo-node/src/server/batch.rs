@@ -7,7 +7,6 @@ use std::time::Instant;
 use dynamo_core::interface::effect::Reply;
 use dynamo_core::interface::input::Intake;
 use dynamo_transport::Responder;
-use dynamo_types::key::Value;
 use dynamo_types::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
 use tokio::sync::oneshot;
 
@@ -74,8 +73,7 @@ async fn join(state_version: u64, replies: Vec<oneshot::Receiver<Reply>>) -> Res
         wall_ms = wall_ms.max(response.wall_ms);
         outcomes.push(match response.result {
             Ok(Answer::Got(got)) => {
-                bytes +=
-                    got.siblings.iter().flat_map(|sibling| &sibling.value).map(Value::len).sum::<usize>();
+                bytes += got.value_bytes();
                 if bytes <= VALUE_BYTES_MAX { BatchOutcome::Got(got) } else { BatchOutcome::Unknown }
             }
             Ok(Answer::Written(written)) => BatchOutcome::Written(written),

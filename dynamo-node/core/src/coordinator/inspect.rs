@@ -107,7 +107,9 @@ impl Inspect {
             Replica::new(node, owners.contains(&node), is_current, stored)
         };
         let replicas = owners.iter().chain(self.responses.keys().filter(holds)).map(replica).collect();
-        Inspection::new(replicas, stored(view, &merged, self.reads_at))
+        let mut all = stored(view, &merged, self.reads_at);
+        all.ancestors = merged.ancestors(&all.base, self.reads_at);
+        Inspection::new(replicas, all)
     }
 }
 

@@ -3,7 +3,8 @@
 
 use dynamo_types::error::Failure;
 use dynamo_types::id::{NodeId, RequestId};
-use dynamo_types::wire::client;
+use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::{self, Ancestry};
 use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::rpc::{Request, Stamping};
 
@@ -13,7 +14,7 @@ use super::resent::needs_pin;
 use super::settings::Settings;
 use crate::context::Context;
 use crate::record::row::Row;
-use crate::record::{Bounds, Content, Write};
+use crate::record::{Bounds, Content, Write, lineage};
 use crate::time::Timestamp;
 use crate::version::context;
 use crate::view::View;
@@ -117,9 +118,29 @@ pub(super) fn write_of(
         never_retried: Vec::new(),
         is_resent: identity.is_resent && needs_pin(cx, view, policy),
         content: request.value.clone().map_or(Content::Tombstone, Content::Value),
+        ancestry: ancestry_of(view, identity, request, policy),
         policy,
         expires,
         wall: Timestamp(wall),
         circumstances,
     })
+}
+
+/// Only a write that can have siblings needs a lineage (rule P23).
+fn ancestry_of(
+    view: View<'_>,
+    identity: RequestIdentity,
+    request: &client::Put,
+    policy: ConflictPolicy,
+) -> Ancestry {
+    if policy != ConflictPolicy::Siblings || !lineage::is_supported(view.state().protocol) {
+        return Ancestry::Unknown;
+    }
+    match (&request.ancestry, identity.stamping) {
+        // A restored sibling was not derived from what its context replaces.
+        (Ancestry::Context, Stamping::Backdated(origin)) if origin.circumstances.is_some() => {
+            Ancestry::Unknown
+        }
+        (ancestry, _) => ancestry.clone(),
+    }
 }

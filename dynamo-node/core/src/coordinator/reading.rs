@@ -43,7 +43,8 @@ pub(crate) fn get_response(
     let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
     let context = context::seal(&view.metadata.secret, row.token(), record.past())
         .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
-    Ok(Got { context, siblings, clock, replicas, ancestors: Vec::new() })
+    let ancestors = record.ancestors(&siblings, reader.wall);
+    Ok(Got { context, siblings, clock, replicas, ancestors })
 }
 
 /// The unexpired siblings of a record, or the synthetic sibling of a typed key.

@@ -54,8 +54,9 @@ fn page(cx: &Context<'_>, view: View<'_>, scan: &RecordScan, chunk: &ScanChunk) 
         let got = match merged(copies) {
             Some(record) if !record.is_visible(reader.wall) => continue,
             Some(record) => {
-                bytes += record.value_bytes();
-                Some(get_response(cx, view, row, &record, reader, 1)?)
+                let got = get_response(cx, view, row, &record, reader, 1)?;
+                bytes += record.value_bytes().max(got.value_bytes());
+                Some(got)
             }
             None => None,
         };

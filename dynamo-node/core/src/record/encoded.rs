@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use byteview::ByteView;
 use dynamo_types::wire::NotAMessage;
-use dynamo_types::wire::protocol::{Protocol, decode_first, encode_plain, with_plain};
+use dynamo_types::wire::protocol::{Protocol, decode_first, with_plain};
 use serde::de::{DeserializeOwned, Visitor};
+use serde::ser::SerializeTuple;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Record, RecordHash, Typed};
@@ -19,24 +20,50 @@ const VOTES_TAG: u8 = 1;
 const TYPED_TAG: u8 = 2;
 const CROSS_SITE_TAG: u8 = 3;
 const PINS_TAG: u8 = 4;
+const RETIREMENTS_TAG: u8 = 5;
+const LINEAGES_TAG: u8 = 6;
+
+/// An optional part behind its tag. An absent one takes no bytes.
+struct Part<T>(u8, Option<T>);
+
+impl<T: Serialize> Serialize for Part<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self(tag, Some(part)) => (tag, part).serialize(serializer),
+            Self(_, None) => serializer.serialize_unit(),
+        }
+    }
+}
+
+/// One item for each sibling, without their count.
+struct PerSibling<I>(I);
+
+impl<I: Iterator<Item: Serialize> + Clone> Serialize for PerSibling<I> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut items = serializer.serialize_tuple(self.0.size_hint().0)?;
+        self.0.clone().try_for_each(|item| items.serialize_element(&item))?;
+        items.end()
+    }
+}
 
 impl Record {
     /// Calls `read` with the canonical bytes.
     pub(super) fn with_canonical<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
-        if self.pins.is_unused() {
-            return self.with_unpinned(read);
-        }
-        let pins = encode_plain(&(PINS_TAG, &self.pins));
-        self.with_unpinned(|front| read(&[front, &pins].concat()))
-    }
-
-    fn with_unpinned<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
-        let Self { clock, siblings, superseded, lww_floor, votes, typed, pins: _ } = self;
-        let plain = (clock, siblings, superseded, lww_floor);
-        match votes {
-            None => with_typed(&plain, typed.as_deref(), read),
-            Some(votes) => with_typed(&(plain, VOTES_TAG, votes), typed.as_deref(), read),
-        }
+        let Self { clock, siblings, superseded, lww_floor, votes, typed, pins, retirements } = self;
+        let typed = typed.as_deref();
+        let parts = (
+            (clock, siblings, superseded, lww_floor),
+            Part(VOTES_TAG, votes.as_ref()),
+            Part(
+                TYPED_TAG,
+                typed.map(|Typed { entries, ttl, changed, cross_site: _ }| (entries, ttl, changed)),
+            ),
+            Part(CROSS_SITE_TAG, typed.map(|typed| &typed.cross_site).filter(|part| !part.is_empty())),
+            Part(PINS_TAG, (!pins.is_unused()).then_some(pins)),
+            Part(RETIREMENTS_TAG, (*retirements > 0).then_some(retirements)),
+            Part(LINEAGES_TAG, self.stored_lineages().map(PerSibling)),
+        );
+        with_plain(&parts, read)
     }
 
     /// Decodes [`Self::to_canonical_bytes`].
@@ -54,21 +81,26 @@ impl Record {
         if let [PINS_TAG, part @ ..] = rest {
             (record.pins, rest) = decode_first(Protocol::FIRST, "record", part)?;
         }
+        if let [RETIREMENTS_TAG, part @ ..] = rest {
+            (record.retirements, rest) = decode_first(Protocol::FIRST, "record", part)?;
+        }
+        if let [LINEAGES_TAG, part @ ..] = rest {
+            rest = part;
+            let loaded = record.load_lineages(|| {
+                let (lineage, after) = decode_first(Protocol::FIRST, "record", rest).ok()?;
+                rest = after;
+                Some(lineage)
+            });
+            loaded.ok_or_else(|| NotAMessage::Malformed {
+                what: "record",
+                reason: "invalid lineage".to_owned(),
+            })?;
+        }
         if rest.is_empty() {
             Ok(record)
         } else {
             Err(NotAMessage::Trailing { what: "record", bytes: rest.len() })
         }
-    }
-}
-
-fn with_typed<R>(front: &impl Serialize, typed: Option<&Typed>, read: impl FnOnce(&[u8]) -> R) -> R {
-    let Some(Typed { entries, ttl, changed, cross_site }) = typed else { return with_plain(front, read) };
-    let front = (front, TYPED_TAG, (entries, ttl, changed));
-    if cross_site.is_empty() {
-        with_plain(&front, read)
-    } else {
-        with_plain(&(front, CROSS_SITE_TAG, cross_site), read)
     }
 }
 

@@ -137,6 +137,9 @@ impl Record {
                 record.clock.forget(actor);
             }
         }
+        if record.clock != self.clock && self.has_lineage() {
+            record.retirements += 1;
+        }
         record
     }
 }

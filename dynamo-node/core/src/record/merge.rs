@@ -53,6 +53,7 @@ impl Record {
         }
         self.pins.merge(&other.pins);
         self.clock.merge(&other.clock);
+        self.retirements = self.retirements.max(other.retirements);
         self.lww_floor = self.lww_floor.max(other.lww_floor);
         let superseded_overflow = self.superseded.merge(&other.superseded);
         let lww = self.settle();

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 use serde::{Deserialize, Serialize};
 
+use super::lineage::NewVersion;
 use super::{Content, Late, Losses, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::actor::Minter;
@@ -26,6 +28,8 @@ pub struct Write {
     /// Whether another attempt may have taken effect, so that the record has to pin its id.
     pub is_resent: bool,
     pub content: Content,
+    /// With [`Ancestry::Unknown`], the sibling gets no lineage (rule P23).
+    pub ancestry: Ancestry,
     /// The bucket's policy at the time of the write.
     pub policy: ConflictPolicy,
     pub expires: Option<Timestamp>,
@@ -119,6 +123,9 @@ impl Record {
         let is_overtaken = bounds.late.is_some_and(|late| self.has_overtaken(late));
         if is_blind && write.policy == ConflictPolicy::Siblings && self.is_deleted() && !is_overtaken {
             write.past = self.past();
+            if write.ancestry == Ancestry::Context {
+                write.ancestry = Ancestry::Unknown;
+            }
         }
         self.check_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
@@ -130,19 +137,29 @@ impl Record {
             self.clock.advance(dot, written);
             return Ok(Minted::Fresh { dot, losses: Losses::default() });
         }
+        self.keep_needed_ids(&mut write, bounds);
+        let Write { past, never_retried, content, .. } = &write;
+        let new = NewVersion {
+            dot,
+            wall: stamp.wall,
+            now: write.wall,
+            past,
+            never_retried,
+            value: content.value(),
+        };
+        let lineage = match &write.ancestry {
+            Ancestry::Context => self.lineage_of(new, bounds.entries_max),
+            Ancestry::Restored(ancestor) => Some(self.restored_lineage(new, ancestor)),
+            Ancestry::Unknown => None,
+        };
         self.clock.merge(&write.past.clock);
-        // Keep the id if the write's clock entry may be truncated, or if the context names it without its
-        // dot. Nothing else would keep it out.
-        let is_short = self.clock.len() <= bounds.entries_max / 4;
-        write.never_retried.retain(|request| {
-            let mut seen = self.siblings.iter().filter(|(dot, _)| write.past.clock.contains(**dot));
-            is_short && seen.any(|(_, sibling)| sibling.request == *request)
-        });
+        self.retirements = self.retirements.max(write.past.retirements);
         let united = self.replace_seen(&write.past, &write.never_retried);
         self.clock.advance(dot, written);
         let Write { request, content, policy, expires, circumstances, .. } = write;
         let cut = Vec::new();
-        self.siblings.insert(dot, Sibling { request, stamp, expires, policy, circumstances, cut, content });
+        self.siblings
+            .insert(dot, Sibling { request, stamp, expires, policy, circumstances, cut, content, lineage });
         let superseded_overflow = united + self.superseded.bound();
         let lww = self.settle();
         let cut = self.entries_to_truncate(bounds);
@@ -155,6 +172,20 @@ impl Record {
         }
         self.apply_truncation();
         Ok(Minted::Fresh { dot, losses: Losses { lww, superseded_overflow, truncated_entries } })
+    }
+
+    /// A request that was never retried still leaves its id if its clock entry may be truncated, or if the context names
+    /// it without its dot. Nothing else would keep it out.
+    fn keep_needed_ids(&self, write: &mut Write, bounds: &Bounds) {
+        let new_entries = write.past.clock.iter().filter(|dot| self.clock.get(dot.actor) == 0).count();
+        let is_short = self.clock.len() + new_entries <= bounds.entries_max / 4;
+        write.never_retried.retain(|&request| {
+            let mut seen = self.siblings.iter().filter(|(dot, _)| write.past.clock.contains(**dot));
+            is_short
+                && seen.any(|(&dot, sibling)| {
+                    sibling.request == request && !sibling.was_written_beside_others(dot)
+                })
+        });
     }
 
     /// Checks the sibling and size limits. Last-writer-wins is exempt, since it keeps one version.
@@ -264,7 +295,7 @@ impl Record {
 
 /// Whether a sibling survives a write with this context: the writer saw neither it, nor a duplicate, nor a
 /// replacement of either.
-fn survives_write(past: &CausalContext, dot: Dot, sibling: &Sibling) -> bool {
+pub(super) fn survives_write(past: &CausalContext, dot: Dot, sibling: &Sibling) -> bool {
     let is_replaced = if sibling.is_under_lww() {
         past.lww >= Some((sibling.stamp, dot))
     } else {

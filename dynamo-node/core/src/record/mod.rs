@@ -9,6 +9,7 @@ mod conflict;
 mod encoded;
 mod garbage;
 mod history;
+pub(crate) mod lineage;
 mod merge;
 mod mint;
 mod overtaking;
@@ -27,7 +28,7 @@ use dynamo_types::id::RequestId;
 use dynamo_types::key::Value;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::conflict::Circumstances;
-use dynamo_types::wire::protocol::DemandSince;
+use dynamo_types::wire::protocol::{DemandSince, InfoSince};
 use serde::{Deserialize, Serialize};
 
 use crate::collections::small::SmallMap;
@@ -40,6 +41,7 @@ pub use crate::version::superseded::{SUPERSEDED_MAX, Superseded};
 pub use encoded::Encoded;
 pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
 pub use history::History;
+pub use lineage::Lineage;
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, RecordTooLarge, Write};
 pub use overtaking::Late;
@@ -100,6 +102,9 @@ pub struct Sibling {
     /// sibling lives.
     pub cut: Vec<Dot>,
     pub content: Content,
+    /// What it descends from (rule P23). The canonical bytes have it in a part of its own.
+    #[serde(with = "InfoSince::<8>")]
+    pub lineage: Option<Arc<Lineage>>,
 }
 
 impl Sibling {
@@ -139,6 +144,10 @@ pub struct Record {
     /// The ids of resent writes, whose duplicates may appear after any number of later writes (rule P3).
     #[serde(with = "DemandSince::<8>")]
     pub pins: Pins,
+    /// How often clock entries were retired beside a lineage. Clocks from both sides of that do not show which writes
+    /// they share (rule P23).
+    #[serde(with = "DemandSince::<8>")]
+    pub retirements: u64,
 }
 
 /// The 128-bit hash of a record's canonical bytes. Replicas compare it, since equal clocks are not enough
@@ -192,6 +201,7 @@ impl Record {
                 .find(|(_, sibling)| sibling.is_under_lww())
                 .map(|(&dot, sibling)| (sibling.stamp, dot)),
             pins: self.pins.foremost(CONTEXT_PINS_MAX, |request| self.dot_of(request).is_some()),
+            retirements: self.retirements,
         };
         if let Some(typed) = &self.typed {
             past.lww = past.lww.max(typed.latest());
@@ -243,9 +253,10 @@ impl Record {
         typed + self.siblings.values().map(|sibling| sibling.content.value_bytes()).sum::<usize>()
     }
 
-    /// The approximate size in a message, including a pending proposal.
+    /// The approximate size in a message, including kept versions and a pending proposal.
     pub fn payload_bytes(&self) -> usize {
-        self.value_bytes() + self.pending().map_or(0, |pending| pending.bytes().len())
+        let kept = self.siblings.values().map(Sibling::kept_bytes).sum::<usize>();
+        self.value_bytes() + kept + self.pending().map_or(0, |pending| pending.bytes().len())
     }
 
     /// Whether there is more than one sibling.

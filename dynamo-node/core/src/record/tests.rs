@@ -3,6 +3,7 @@
 
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Ancestry;
 
 use super::*;
 use crate::version::Actor;
@@ -14,6 +15,7 @@ fn write(request: u128, past: CausalContext, text: &'static str) -> Write {
         past,
         never_retried: Vec::new(),
         is_resent: false,
+        ancestry: Ancestry::Context,
         stamp: None,
         content: Content::Value(Value::from(text)),
         policy: ConflictPolicy::Siblings,

@@ -193,6 +193,7 @@ fn empty_values(record: &mut Arc<Record>) {
     for sibling in Arc::make_mut(record).siblings.values_mut() {
         if let Content::Value(value) = &mut sibling.content {
             *value = Value::default();
+            sibling.lineage = None;
         }
     }
 }

@@ -88,6 +88,8 @@ pub fn quarantine(
         if let Some(record) = entry.record.as_mut().map(Arc::make_mut) {
             // Only its values are ever read, and its format has no place for these.
             record.pins = Pins::default();
+            record.retirements = 0;
+            record.siblings.values_mut().for_each(|sibling| sibling.lineage = None);
         }
         changes.push(Change::QuarantineEntry { row, entry: Some(entry) });
     }

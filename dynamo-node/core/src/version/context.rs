@@ -50,6 +50,9 @@ pub struct CausalContext {
     /// follow the other fields, whose format is fixed.
     #[serde(skip)]
     pub pins: Pins,
+    /// As in the record. Unless it is zero, it follows the pins.
+    #[serde(skip)]
+    pub retirements: u64,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -77,6 +80,9 @@ pub fn seal(secret: &Secret, token: Token, mut past: CausalContext) -> Result<Co
     past.requests.keep_last(REQUESTS_MAX);
     let sealed = Sealed { format: FORMAT, token, past };
     let sign = |bytes: &[u8]| [bytes, &mac(secret, bytes)].concat();
+    if sealed.past.retirements > 0 {
+        return Context::new(with_plain(&(&sealed, &sealed.past.pins, sealed.past.retirements), sign));
+    }
     if sealed.past.pins.is_empty() {
         return Context::new(with_plain(&sealed, sign));
     }
@@ -91,10 +97,14 @@ pub fn open(secret: &Secret, token: Token, context: &Context) -> Result<CausalCo
     if padded(mac(secret, sealed)) != padded(*presented) {
         return Err(InvalidContext::Forged);
     }
-    let (mut sealed, pins): (Sealed, _) =
+    let (mut sealed, mut rest): (Sealed, _) =
         decode_first(Protocol::FIRST, "context", sealed).map_err(|_| InvalidContext::Forged)?;
-    if !pins.is_empty() {
-        sealed.past.pins = decode_plain("context", pins).map_err(|_| InvalidContext::Forged)?;
+    if !rest.is_empty() {
+        (sealed.past.pins, rest) =
+            decode_first(Protocol::FIRST, "context", rest).map_err(|_| InvalidContext::Forged)?;
+    }
+    if !rest.is_empty() {
+        sealed.past.retirements = decode_plain("context", rest).map_err(|_| InvalidContext::Forged)?;
     }
     match sealed {
         Sealed { format: FORMAT, token: of, past } if of == token => Ok(past),
@@ -130,6 +140,7 @@ mod tests {
             superseded: Superseded::default(),
             lww: None,
             pins: Pins::default(),
+            retirements: 0,
         }
     }
 
@@ -137,7 +148,7 @@ mod tests {
     fn a_context_round_trips() {
         let mut pinned = past();
         pinned.pins.insert(RequestId(4), 2);
-        for past in [past(), pinned] {
+        for past in [past(), pinned, CausalContext { retirements: 3, ..past() }] {
             assert_eq!(open(&SECRET, TOKEN, &seal(&SECRET, TOKEN, past.clone()).unwrap()), Ok(past));
         }
     }

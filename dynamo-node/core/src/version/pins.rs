@@ -38,6 +38,10 @@ impl Pins {
         self.epochs.is_empty()
     }
 
+    pub(crate) fn ids(&self) -> impl Iterator<Item = RequestId> + '_ {
+        self.epochs.keys().copied()
+    }
+
     /// Whether nothing was ever pinned, so that there is nothing to store.
     pub(crate) fn is_unused(&self) -> bool {
         self.is_empty() && self.floor == 0

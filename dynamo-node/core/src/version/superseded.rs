@@ -56,6 +56,15 @@ impl Superseded {
         self.0.is_empty()
     }
 
+    pub(crate) fn ids(&self) -> impl Iterator<Item = RequestId> + '_ {
+        self.0.iter().map(|&(request, _)| request).filter(|&request| request != PLACEHOLDER_ID)
+    }
+
+    /// Whether the set is full, or old enough for ids to have expired.
+    pub(crate) fn may_have_dropped_ids(&self) -> bool {
+        self.len() >= SUPERSEDED_MAX || self.next_generation() > GENERATIONS_MAX
+    }
+
     /// The generation after all that are known.
     pub(crate) fn next_generation(&self) -> u64 {
         let newest = self.0.iter().map(|&(_, generation)| generation).max();

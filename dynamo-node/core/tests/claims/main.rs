@@ -20,6 +20,7 @@ macro_rules! patch {
 }
 
 mod addresses;
+mod ancestors;
 mod anti_entropy;
 mod background;
 mod bootstrap;

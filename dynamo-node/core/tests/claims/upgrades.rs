@@ -1,7 +1,7 @@
 //! Rolling upgrades: a mixed cluster keeps serving and can roll back. New features wait until an
 //! administrator finishes the upgrade.
 
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::Body;
 use dynamo_types::error::Failure;
@@ -54,6 +54,21 @@ fn a_cluster_is_upgraded_node_by_node_and_back_while_it_serves() {
     assert!(matches!(finish(&mut fixture), Ok(Done::Set { .. })));
     assert_eq!(protocols(&fixture), [Protocol::NEWEST; 3]);
     assert_eq!(fixture.cluster(2).protocol, Protocol::NEWEST);
+}
+
+#[test]
+fn ancestors_are_kept_only_after_the_upgrade_is_finished() {
+    let mut fixture = Fixture::of_release(previous_release());
+    (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
+    fixture.put(1, "cart", "milk");
+    fixture.update(1, "cart", "milk, eggs");
+    assert!(fixture.object(1, "cart").unwrap().siblings.values().all(|sibling| sibling.lineage.is_none()));
+    finish(&mut fixture).unwrap();
+    let read = RequestOptions { context: Some(fixture.context(1, "cart")), ..RequestOptions::default() };
+    fixture.put_with(1, "cart", Some("eggs"), &read).unwrap();
+    fixture.put_with(2, "cart", Some("milk, 2 eggs"), &read).unwrap();
+    let got = fixture.get_with(3, "cart", &RequestOptions::default()).unwrap();
+    assert_eq!(got.ancestors[0].value, "milk, eggs".into());
 }
 
 #[test]

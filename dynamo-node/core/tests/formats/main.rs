@@ -136,7 +136,8 @@ fn a_record_is_stored_whole_and_a_plain_one_as_in_the_first_release() {
     for seed in 0..300 {
         let record: Record = any(seed);
         assert_eq!(Record::from_canonical_bytes(&record.to_canonical_bytes()).as_ref(), Ok(&record));
-        let plain = Record { votes: None, typed: None, pins: Pins::default(), ..record };
+        let mut plain = Record { votes: None, typed: None, pins: Pins::default(), retirements: 0, ..record };
+        plain.siblings.values_mut().for_each(|sibling| sibling.lineage = None);
         assert_eq!(plain.to_canonical_bytes(), encode_plain(&plain));
         let quarantined = QuarantineEntry { record: Some(plain.into()), ..any(seed) };
         assert_eq!(decode_plain("entry", &encode_plain(&quarantined)), Ok(quarantined));

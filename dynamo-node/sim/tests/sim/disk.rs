@@ -18,6 +18,7 @@ use dynamo_types::key::Key;
 use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 
 const SWEPT: PartitionId = PartitionId(2);
@@ -38,6 +39,7 @@ fn record() -> Arc<Record> {
         past: CausalContext::default(),
         never_retried: Vec::new(),
         is_resent: false,
+        ancestry: Ancestry::Context,
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,

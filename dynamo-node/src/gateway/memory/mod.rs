@@ -108,7 +108,7 @@ impl Memory {
                 sleep(RETRY_INTERVAL).await;
             }
             let result = get().await;
-            bytes = result.as_ref().map_or(0, value_bytes);
+            bytes = result.as_ref().map_or(0, Got::value_bytes);
             if bytes < LARGE_BYTES || self.fits(bytes) {
                 return Some(result);
             }
@@ -126,10 +126,6 @@ impl Memory {
         let buffers = &self.buffers;
         buffers.used() + 2 * bytes <= buffers.limit.load(Relaxed) || buffers.has_space(Priority::Low)
     }
-}
-
-pub(super) fn value_bytes(got: &Got) -> usize {
-    got.siblings.iter().flat_map(|sibling| &sibling.value).map(|value| value.0.len()).sum()
 }
 
 /// How full a pool may be for an allocation to succeed.

@@ -23,7 +23,6 @@ use super::watch::Watch;
 use crate::gateway::GatewayConfig;
 use crate::gateway::access::{Access, Caller};
 use crate::gateway::backend::{Backend, Bucket, Found, TIMEOUT};
-use crate::gateway::memory::value_bytes;
 
 /// The number of the database that stores scripts. No client can select it.
 const SCRIPTS: usize = usize::MAX;
@@ -209,7 +208,7 @@ impl Database {
             return Ok(None);
         }
         let held = self.backend.memory.buffers.charge();
-        held.set(got.map_or(0, value_bytes));
+        held.set(got.map_or(0, Got::value_bytes));
         let bucket = self.bucket_to_write().await?;
         let decided = command
             .decide(got, bucket.policy, self.backend.arrival_us())

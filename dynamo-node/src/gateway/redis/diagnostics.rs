@@ -12,7 +12,6 @@ use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
 use super::database::{Database, parse_key};
 use crate::gateway::access::Access;
 use crate::gateway::backend::{Backend, Found, now_ms};
-use crate::gateway::memory::value_bytes;
 use crate::observe::clients::{RedisSession, Tally};
 
 /// `CLIENT LIST` shortens names to this, which bounds its reply.
@@ -134,7 +133,7 @@ pub(super) async fn memory(database: &Database, args: &[Bytes]) -> Outcome {
     let got = database.fetch(&key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
     Ok(got.map_or(Reply::Null, |got| {
         let collection = got.siblings.iter().find_map(Collection::of);
-        let bytes = collection.map_or_else(|| value_bytes(&got), |collection| collection.bytes());
+        let bytes = collection.map_or_else(|| got.value_bytes(), |collection| collection.bytes());
         Reply::number(key.as_bytes().len() + bytes)
     }))
 }

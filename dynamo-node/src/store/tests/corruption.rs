@@ -21,6 +21,7 @@ use dynamo_core::version::context::CausalContext;
 use dynamo_types::id::{Boot, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 use tempfile::TempDir;
 
@@ -93,6 +94,7 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
         past: CausalContext::default(),
         never_retried: Vec::new(),
         is_resent: false,
+        ancestry: Ancestry::Context,
         stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,

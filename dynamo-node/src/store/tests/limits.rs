@@ -14,6 +14,7 @@ use dynamo_core::version::context::CausalContext;
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 
 use super::{arc_of, fresh_dir, open, row, unlimited};
@@ -27,6 +28,7 @@ pub(super) fn write(request: u128) -> Write {
         past: CausalContext::default(),
         never_retried: Vec::new(),
         is_resent: false,
+        ancestry: Ancestry::Context,
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,

@@ -16,6 +16,7 @@ use dynamo_types::key::Value;
 use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::update::{Expiry, Operation, TtlCondition, Update};
 
@@ -196,6 +197,7 @@ impl Script {
             past: seen.map_or_default(|record| record.past()),
             never_retried: Vec::new(),
             is_resent: false,
+            ancestry: Ancestry::Context,
             stamp: None,
             content: if self.one_in(4) { Content::Tombstone } else { Content::Value(value.into()) },
             policy: if self.one_in(4) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },

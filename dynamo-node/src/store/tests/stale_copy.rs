@@ -20,6 +20,7 @@ use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::PartitionId;
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 
 use super::{Fixture, arc_of, copy_dir, corrupt_object, ends, fresh_dir, journal, open, row, unlimited};
@@ -43,6 +44,7 @@ fn record(request: u128) -> Arc<Record> {
         past: CausalContext::default(),
         never_retried: Vec::new(),
         is_resent: false,
+        ancestry: Ancestry::Context,
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,

@@ -20,6 +20,7 @@ use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::{PartitionId, Partitions};
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 
 use super::script::Script;
@@ -69,6 +70,7 @@ pub(super) fn write(request: u128, value: Vec<u8>) -> Write {
         past: CausalContext::default(),
         never_retried: Vec::new(),
         is_resent: false,
+        ancestry: Ancestry::Context,
         stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,

@@ -46,7 +46,8 @@ impl Versions {
             if matches!(sibling.content, Content::Value(_)) {
                 let mut sent = self.whole.iter().filter_map(|whole| whole.siblings.get(dot));
                 let sent = sent.find(|sent| matches!(sent.content, Content::Value(_)))?;
-                record.siblings.insert(*dot, Sibling { content: sent.content.clone(), ..sibling.clone() });
+                let Sibling { content, lineage, .. } = sent.clone();
+                record.siblings.insert(*dot, Sibling { content, lineage, ..sibling.clone() });
             }
         }
         Some(record)

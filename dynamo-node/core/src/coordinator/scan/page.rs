@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::mem::take;
 
 use dynamo_types::error::Failure;
-use dynamo_types::key::{Key, Value};
+use dynamo_types::key::Key;
 use dynamo_types::token::{PartitionId, Partitions, Token};
 use dynamo_types::wire::client::{Got, KEYS_PAGE_MAX, LISTING_PARTITIONS_MAX};
 use dynamo_types::wire::rpc::{Answer, Verb};
@@ -128,9 +128,8 @@ impl Page {
         self.pass(row.token());
         self.rest.limit -= 1;
         self.bytes += row.key().as_bytes().len();
-        if let Some(Got { siblings, clock, .. }) = &got {
-            self.bytes += siblings.iter().flat_map(|sibling| &sibling.value).map(Value::len).sum::<usize>();
-            self.bytes += (siblings.len() + clock.len()) * VERSION_BYTES;
+        if let Some(got) = &got {
+            self.bytes += got.value_bytes() + (got.siblings.len() + got.clock.len()) * VERSION_BYTES;
         }
         self.records.push(ScannedRecord::new(row.bucket(), row.key().clone(), got));
     }

@@ -7,16 +7,17 @@ use dynamo_types::level::Durability;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::Written;
 use dynamo_types::wire::rpc::{Answer, Stamping};
-use dynamo_types::wire::update::{Contents, Operation, Update, Version};
+use dynamo_types::wire::update::{Contents, Operation, Precondition, Update, Version};
 
 use super::poll::Findings;
 use super::waiter::{Evaluated, Task, Waiter};
 use super::{needed, unknown};
 use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response, siblings_of};
+use crate::record::lineage::{self, NewVersion};
 use crate::record::row::Row;
 use crate::record::update::{self, Change};
-use crate::record::{Author, Ballot, Content, Encoded, History, Late, Proposal, Record, Write};
+use crate::record::{Author, Ballot, Content, Encoded, History, Late, Lineage, Proposal, Record, Write};
 use crate::time::Timestamp;
 use crate::version::{Actor, Stamp, context};
 use crate::view::View;
@@ -134,16 +135,47 @@ impl<'a> Draft<'a> {
             if change.is_reset {
                 self.exclude_plain_writes(author);
             }
+            let lineage = self.lineage(cx, update, &change, author);
             if is_take {
                 self.record.take(change, author)
             } else {
                 self.record.apply(change, author)
             };
+            if let Some(written) = self.record.siblings.get_mut(&author.dot) {
+                written.lineage = lineage;
+            }
             self.written();
             updated.version = Version::of_siblings(&siblings_of(self.view, &self.record, self.earliest));
         }
         updated.context = self.context();
         Ok((Answer::Updated(updated), writes))
+    }
+
+    /// In a bucket with siblings, an update can conflict with a plain write (rule P23).
+    fn lineage(
+        &self,
+        cx: &Context<'_>,
+        update: &Update,
+        change: &Change,
+        author: Author,
+    ) -> Option<Arc<Lineage>> {
+        let state = self.view.state();
+        if author.policy != ConflictPolicy::Siblings
+            || state.is_linearizable(self.row.bucket())
+            || !lineage::is_supported(state.protocol)
+        {
+            return None;
+        }
+        let value = match &change.contents {
+            Contents::Value(value, _) if !overwrites_unread(update) => Some(value),
+            _ => None,
+        };
+        let decided = self.record.siblings.iter().filter(|(dot, _)| dot.actor == Actor::CONSENSUS);
+        let never_retried: &Vec<_> = &decided.map(|(_, sibling)| sibling.request).collect();
+        let past = &self.record.past();
+        let new =
+            NewVersion { dot: author.dot, wall: author.wall, now: self.earliest, past, never_retried, value };
+        self.record.lineage_of(new, cx.config.clock_entries_max)
     }
 
     fn put(&mut self, cx: &Context<'_>, waiter: &Waiter, write: &Write) -> Result<(Answer, bool), Failure> {
@@ -254,6 +286,15 @@ impl<'a> Draft<'a> {
     fn context(&self) -> Option<dynamo_types::context::Context> {
         context::seal(&self.view.metadata.secret, self.row.token(), self.record.past()).ok()
     }
+}
+
+/// Whether an update replaces whatever value it finds. Like a put without a context, it keeps nothing of that.
+fn overwrites_unread(update: &Update) -> bool {
+    let overwrites = |operation: &Operation| {
+        matches!(operation, Operation::Put(..) | Operation::Set { .. } | Operation::Delete)
+    };
+    update.operations.iter().any(overwrites)
+        && !update.preconditions.iter().any(|precondition| matches!(precondition, Precondition::OneOf(_)))
 }
 
 /// Whether a batch would change this record. Only a prediction, since other owners may hold more.

@@ -1,10 +1,11 @@
 //! Generates random histories of one key on three replicas: writes (blind, stale or retried), merges,
 //! restarts, tombstone collection and vector clock pruning.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::client::Ancestry;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -76,6 +77,8 @@ pub(super) fn history(may_be_lww: bool, steps: usize) -> impl Strategy<Value = V
 pub(super) struct TrackedWrite {
     pub(super) write: Write,
     pub(super) ancestors: BTreeSet<u128>,
+    /// The ancestors up to four writes back, through writes whose coordinators held what they replaced.
+    pub(super) distances: BTreeMap<u128, usize>,
     is_never_retried: bool,
 }
 
@@ -137,9 +140,10 @@ impl World {
                     past,
                     never_retried,
                     is_resent: false,
+                    ancestry: if spec.lww { Ancestry::Unknown } else { Ancestry::Context },
                     stamp: None,
                     content: spec.value.map_or(Content::Tombstone, |value| {
-                        Content::Value(Value::from("v".repeat(value.into()).into_bytes()))
+                        Content::Value(vec![u8::try_from(self.writes.len()).unwrap(); value.into()].into())
                     }),
                     policy: if spec.lww { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },
                     expires: spec.expires.map(Timestamp),
@@ -148,6 +152,7 @@ impl World {
                 };
                 self.writes.push(TrackedWrite {
                     write: write.clone(),
+                    distances: self.distances(&self.replicas[at], &ancestors),
                     ancestors,
                     is_never_retried: spec.is_never_retried,
                 });
@@ -171,6 +176,22 @@ impl World {
             }
             Step::Barrier => self.barrier(),
         }
+    }
+
+    pub(super) fn write(&self, request: u128) -> &TrackedWrite {
+        &self.writes[usize::try_from(request).unwrap()]
+    }
+
+    fn distances(&self, held: &Record, ancestors: &BTreeSet<u128>) -> BTreeMap<u128, usize> {
+        let mut distances = BTreeMap::new();
+        for &parent in live(held).intersection(ancestors) {
+            let older = self.write(parent).distances.iter().filter(|(_, distance)| **distance < 4);
+            for (&request, &distance) in older.chain([(&parent, &0)]) {
+                let nearest = distances.entry(request).or_insert(usize::MAX);
+                *nearest = (distance + 1).min(*nearest);
+            }
+        }
+        distances
     }
 
     fn mint(&mut self, at: usize, write: Write) {
@@ -224,7 +245,7 @@ impl World {
     pub(super) fn seen_by_a_reader_of(&self, record: &Record) -> BTreeSet<u128> {
         let mut seen = live(record);
         for request in seen.clone() {
-            seen.extend(&self.writes[usize::try_from(request).unwrap()].ancestors);
+            seen.extend(&self.write(request).ancestors);
         }
         seen
     }

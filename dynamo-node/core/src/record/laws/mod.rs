@@ -1,5 +1,6 @@
 //! Property tests of records over random histories (`history`).
 
+mod ancestors;
 mod history;
 
 use std::collections::BTreeSet;

@@ -56,6 +56,7 @@ impl Author {
             circumstances: Circumstances::default(),
             cut: Vec::new(),
             content,
+            lineage: None,
         }
     }
 }

@@ -4,6 +4,7 @@ use dynamo_types::id::{BucketId, RequestId};
 use dynamo_types::key::Key;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::Token;
+use dynamo_types::wire::client::Ancestry;
 use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collection};
 use dynamo_types::wire::update::{Contents, Expiry, Operation, OperationError, Output, TtlCondition, Update};
@@ -85,6 +86,7 @@ impl Replica {
             past,
             never_retried: Vec::new(),
             is_resent: false,
+            ancestry: Ancestry::Unknown,
             content: value.map_or(Content::Tombstone, |value| Content::Value(value.into())),
             policy: ConflictPolicy::Lww,
             expires: expires_ms.map(Timestamp),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::NotAMessage;
+use dynamo_types::wire::protocol::encode_plain;
 use serde::{Deserialize, Serialize};
 
 use super::{Content, Encoded, History, Record, Sibling};
@@ -153,7 +154,7 @@ impl Record {
     pub(super) fn greater_of_same_dot(&self, other: &Self) -> Option<(Dot, Sibling)> {
         let rank = |sibling: &&Sibling| {
             let value = if let Content::Value(value) = &sibling.content { Some(value.clone()) } else { None };
-            (sibling.stamp, sibling.request, sibling.expires, value)
+            (sibling.stamp, sibling.request, sibling.expires, value, encode_plain(&sibling.lineage))
         };
         let (dot, ours) = self.siblings.iter().find(|(dot, _)| dot.actor == Actor::CONSENSUS)?;
         let theirs = other.siblings.get(dot).filter(|theirs| *theirs != ours)?;

@@ -24,6 +24,7 @@ fn chain(policy: ConflictPolicy, values: impl IntoIterator<Item = u8>) -> Record
             policy,
             circumstances: Circumstances::default(),
             cut: Vec::new(),
+            lineage: None,
             content: if value % 3 == 0 {
                 Content::Tombstone
             } else {
