@@ -9,6 +9,7 @@ use dynamo_core::version::Dot;
 use dynamo_types::id::{BucketId, RequestId};
 use dynamo_types::key::Key;
 use dynamo_types::level::Durability;
+use dynamo_types::wire::client::Ancestor;
 
 /// An index into `History::writes`, in start order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -104,6 +105,8 @@ pub struct Read {
     pub stable_since_us: u64,
     /// Empty until the read succeeds.
     pub siblings: Vec<SeenSibling>,
+    /// The common ancestors that it returned.
+    pub ancestors: Vec<Ancestor>,
 }
 
 /// One listing of a whole bucket.
@@ -175,11 +178,13 @@ impl History {
         read: ReadId,
         r: u8,
         siblings: Vec<SeenSibling>,
+        ancestors: Vec<Ancestor>,
     ) {
         if let Some(begun) = self.reads.get_mut(read.0) {
             begun.r = r;
             begun.stable_since_us = stable_since_us;
             begun.siblings = siblings;
+            begun.ancestors = ancestors;
             self.events.push((at_us, ClientEvent::ReadEnded(read)));
         }
     }

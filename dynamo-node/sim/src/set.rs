@@ -26,6 +26,13 @@ impl Set {
         self.0.iter_mut().zip(&other.0).for_each(|(word, more)| *word |= more);
     }
 
+    /// The members that both sets have, in order.
+    pub(crate) fn intersection(&self, other: &Self) -> impl Iterator<Item = usize> {
+        self.0.iter().zip(&other.0).enumerate().flat_map(|(position, (word, theirs))| {
+            (0..64).filter(move |bit| (word & theirs) >> bit & 1 != 0).map(move |bit| position * 64 + bit)
+        })
+    }
+
     /// The smallest member that the other set lacks.
     pub(crate) fn first_not_in(&self, other: &Self) -> Option<usize> {
         let words = self.0.iter().zip(other.0.iter().copied().chain(std::iter::repeat(0)));

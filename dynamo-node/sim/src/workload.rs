@@ -202,6 +202,7 @@ impl Workload {
                     is_final: *is_final,
                     stable_since_us: 0,
                     siblings: Vec::new(),
+                    ancestors: Vec::new(),
                 });
                 (OperationId::Read(read), Verb::Get(Get { bucket, key, r: quorum, strict: job.strict }))
             }
@@ -389,7 +390,8 @@ impl Workload {
                 let saved = SavedContext { context: got.context, seen };
                 let r = asked.counted(world, Access::Read);
                 world.coverage.add("quorum read while N changed", (is_resizing && r > 1).into());
-                self.history.end_read(world.now_us, world.stable_since_us, read, r, siblings);
+                world.coverage.add("ancestor read", got.ancestors.len() as u64);
+                self.history.end_read(world.now_us, world.stable_since_us, read, r, siblings, got.ancestors);
                 let is_final = matches!(operation.job.action, ClientAction::Read { is_final: true });
                 let clears = self.profile.clear(world, test_key, &saved);
                 self.save_context(client, test_key, saved);

@@ -41,6 +41,8 @@ pub enum Check {
     /// 7: a client's reads from all owners are monotonic, as long as no process stops and no disk loses data
     /// between them.
     Session,
+    /// The ancestor of two siblings is the newest write that both of their writers had seen (P23).
+    Ancestor,
     /// Commands on a last-writer-wins key that do not overlap give the results of a sequential model, whatever the clocks say.
     Sequential,
     /// All requests on a key of a linearizable bucket are linearizable. So are the updates of a key that nothing else writes.

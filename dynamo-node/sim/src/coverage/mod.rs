@@ -19,6 +19,7 @@ pub const REQUIRED: &[&str] = &[
     "addition after an expiry checked for survival",
     "addition beat a concurrent removal",
     "addition checked for survival",
+    "ancestor read",
     "answered by a drained node",
     "ballot preempted",
     "bucket in use reconfigured",

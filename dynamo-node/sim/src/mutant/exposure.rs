@@ -203,6 +203,7 @@ impl Mutant {
             | Self::IgnoresOutliers
             | Self::RestartsTimeouts
             | Self::AdmitsAnySize
+            | Self::OneAncestorForAll
             | Self::SupersedesUnshown
             | Self::LeftUnsaid => &[],
             Self::IgnoresNewAddresses => &[Class::Move],

@@ -67,6 +67,10 @@ pub(crate) fn replying(mutant: Option<Mutant>, reply: &mut Reply) {
         (Mutant::UnknownSaidToBeRefused, &mut Err(Failure::OutcomeUnknown { needed, reached })) => {
             response.result = Err(Failure::QuorumNotMet { needed, reached, uncompared: 0 });
         }
+        (Mutant::OneAncestorForAll, Ok(Answer::Got(got))) if got.ancestors.len() > 1 => {
+            let pairs = got.ancestors.drain(1..).flat_map(|ancestor| ancestor.pairs).collect::<Vec<_>>();
+            got.ancestors.iter_mut().for_each(|oldest| oldest.pairs.extend(&pairs));
+        }
         (Mutant::ListsTooFewKeys, Ok(Answer::Scanned(page))) => _ = page.keys.pop(),
         _ => {}
     }

@@ -182,6 +182,8 @@ pub enum Mutant {
     RestartsTimeouts,
     /// Admission control does not count bytes.
     AdmitsAnySize,
+    /// P23: the oldest ancestor of any two siblings is given for all pairs.
+    OneAncestorForAll,
     /// P5: a write marks as replaced what lost in its reader's merge. Only a script catches it.
     SupersedesUnshown,
 }
@@ -270,6 +272,7 @@ impl Mutant {
         (Self::IgnoresOutliers, "ignores-outliers", &[Check::PlainLatency, Check::UpdateLatency]),
         (Self::RestartsTimeouts, "restarts-timeouts", &[Check::Deadline, Check::Undone]),
         (Self::AdmitsAnySize, "admits-any-size", &[Check::Admission]),
+        (Self::OneAncestorForAll, "one-ancestor-for-all", &[Check::Ancestor]),
     ];
 
     pub fn named(name: &str) -> Option<Self> {

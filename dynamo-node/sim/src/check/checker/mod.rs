@@ -1,5 +1,6 @@
 //! Checks the history in one pass, in simulated time order.
 
+mod ancestors;
 mod listing;
 
 use std::collections::BTreeMap;
@@ -192,6 +193,7 @@ impl<'a> Checker<'a> {
             before.iter().for_each(|&write| session.insert(self.pasts.nth(write)));
             results.push(self.covers(read, &seen, &session, &covered, Check::Session));
             results.push(self.no_false_siblings(&seen));
+            results.push(self.true_ancestors(read, &seen, at_us));
             if read.is_final
                 && let Some(durable_writes) = self.durable_writes.get(&read.test_key)
             {
