@@ -236,7 +236,7 @@ impl<'de> de::Visitor<'de> for BytesVisitor {
     }
 }
 
-/// All siblings with their context. Tombstones are included only if there is also a value.
+/// All siblings with their context and ancestors. Tombstones are included only if there is also a value.
 pub(super) fn siblings_json(got: &Got) -> Value {
     let has_value = got.siblings.iter().any(|sibling| sibling.value.is_some());
     let shown = if has_value { got.siblings.as_slice() } else { &[] };
@@ -244,7 +244,17 @@ pub(super) fn siblings_json(got: &Got) -> Value {
         let value = sibling.value.as_ref().map(|value| bytes_json(value.as_bytes()));
         json!({ "value": value, "written_ms": sibling.wall_ms, "expires_ms": sibling.expires_ms })
     });
-    json!({ "context": got.context.to_string(), "siblings": siblings.collect::<Value>() })
+    let mut document = json!({ "context": got.context.to_string(), "siblings": siblings.collect::<Value>() });
+    if shown.len() > 1
+        && let Some(members) = document.as_object_mut()
+    {
+        let ancestors = got.ancestors.iter().map(|ancestor| {
+            let value = bytes_json(ancestor.value.as_bytes());
+            json!({ "value": value, "written_ms": ancestor.wall_ms, "pairs": ancestor.pairs })
+        });
+        members.insert("ancestors".to_owned(), ancestors.collect());
+    }
+    document
 }
 
 pub(super) fn written_json(written: &Written) -> Value {

@@ -32,6 +32,17 @@ written = http("PUT", f"{key}?ttl=1h", binary, seen)[1]
 status, headers, body = http("GET", key, node=4)
 same((status, body, "Dynamo-Expires-Ms" in headers), (200, binary, True))
 
+# Two edits of one version come with that version, in every JSON reply.
+cart = f"{bucket}/keys/cart:edited"
+first = {"Dynamo-Context": json.loads(http("PUT", cart, b'["milk"]')[2])["context"]}
+for node, value in [(1, b"[]"), (2, b'["milk","eggs"]')]:
+    same(http("PUT", cart, value, first, node=node)[0], 200)
+bulk = http("POST", f"{bucket}/read", b'{"key":"cart:edited"}\n')[2].splitlines()[0]
+for document in [http("GET", cart)[2], http("GET", f"{cart}?all")[2], bulk]:
+    [ancestor] = json.loads(document)["ancestors"]
+    same((ancestor["value"], ancestor["pairs"]), ('["milk"]', [[0, 1]]))
+same(http("DELETE", cart)[0], 200)
+
 tag = headers["ETag"]
 same(written["ETag"], tag)
 for name, value, status in [
