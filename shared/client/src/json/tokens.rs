@@ -22,6 +22,12 @@ impl<'a> Tokens<'a> {
     pub(crate) fn depth(&self) -> usize {
         self.depth
     }
+
+    /// Continues at `end`, where the array or object that the last token opened ends.
+    pub(crate) fn close_at(&mut self, end: usize) {
+        self.offset = end;
+        self.depth -= 1;
+    }
 }
 
 impl<'a> Iterator for Tokens<'a> {
@@ -61,50 +67,6 @@ fn string_len(text: &[u8]) -> usize {
         }
     }
     text.len()
-}
-
-/// A field of an object, or an element of an array.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Member<'a> {
-    /// The opening bracket or the comma before it, with the whitespace around that.
-    pub(crate) before: &'a str,
-    /// The quoted name with its colon and whitespace. It is empty in an array.
-    pub(crate) label: &'a str,
-    pub(crate) value: &'a str,
-}
-
-impl<'a> Member<'a> {
-    /// The name as it was written, with its quotes.
-    pub(crate) fn quoted_name(&self) -> &'a str {
-        self.label.trim_ascii_end().trim_end_matches(':').trim_ascii_end()
-    }
-}
-
-/// The members of a valid array or object.
-pub(crate) fn members(text: &str) -> impl Iterator<Item = Member<'_>> {
-    let mut tokens = Tokens::new(text);
-    let is_object = tokens.next() == Some("{");
-    let mut previous_end = 0;
-    std::iter::from_fn(move || {
-        let first = tokens.find(|token| *token != ",").filter(|token| !matches!(*token, "]" | "}"))?;
-        let start = tokens.offset() - first.len();
-        let value_start = if is_object {
-            let after_colon = tokens.nth(1)?;
-            tokens.offset() - after_colon.len()
-        } else {
-            start
-        };
-        while tokens.depth() > 1 {
-            tokens.next()?;
-        }
-        let before = text.get(previous_end..start)?;
-        previous_end = tokens.offset();
-        Some(Member {
-            before,
-            label: text.get(start..value_start)?,
-            value: text.get(value_start..previous_end)?,
-        })
-    })
 }
 
 pub(crate) fn is_number(token: &str) -> bool {

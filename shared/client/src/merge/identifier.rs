@@ -4,9 +4,10 @@ use std::borrow::Cow;
 
 use foldhash::{HashMap, HashSet};
 
+use super::outline::Outline;
 use super::path;
 use crate::json::items::ID_NAMES;
-use crate::json::tokens::{is_number, members};
+use crate::json::tokens::is_number;
 use crate::json::{Json, minimally_escaped};
 
 #[derive(Debug)]
@@ -19,8 +20,8 @@ pub(super) enum Identifier {
 
 impl Identifier {
     /// The caller still has to check that every item has an id of its own.
-    pub(super) fn of(arrays: &[&str], by: &[String]) -> Option<Self> {
-        let items = || arrays.iter().flat_map(|array| members(array)).map(|item| item.value);
+    pub(super) fn of(outline: &Outline, arrays: &[&str], by: &[String]) -> Option<Self> {
+        let items = || arrays.iter().flat_map(|array| outline.members(array)).map(|item| item.value);
         if items().all(|item| item.starts_with('"')) {
             return Some(Self::Itself);
         }
@@ -29,10 +30,10 @@ impl Identifier {
         }
         let named =
             Self::Fields(by.iter().map(|name| serde_json::Value::from(name.as_str()).to_string()).collect());
-        if !by.is_empty() && items().any(|item| named.id(item).is_some()) {
+        if !by.is_empty() && items().any(|item| named.id(outline, item).is_some()) {
             return Some(named);
         }
-        evident_field(arrays).map(|name| Self::Fields(vec![name]))
+        evident_field(outline, arrays).map(|name| Self::Fields(vec![name]))
     }
 
     pub(super) fn fields(&self) -> &[String] {
@@ -40,17 +41,18 @@ impl Identifier {
     }
 
     /// Equal for the versions of one item.
-    pub(super) fn id<'a>(&self, item: &'a str) -> Option<Cow<'a, str>> {
+    pub(super) fn id<'a>(&self, outline: &Outline, item: &'a str) -> Option<Cow<'a, str>> {
         let Self::Fields(names) = self else { return Some(minimally_escaped(item)) };
         let values: Vec<_> =
-            names.iter().map(|name| field(item, name).map(identity).unwrap_or_default()).collect();
+            names.iter().map(|name| field(outline, item, name).map_or_default(identity)).collect();
         values.iter().any(|value| !value.is_empty()).then(|| values.join(",").into())
     }
 
     /// The id as a path shows it.
-    pub(super) fn label(&self, item: &str) -> String {
+    pub(super) fn label(&self, outline: &Outline, item: &str) -> String {
         let Self::Fields(names) = self else { return path::id(item) };
-        let pair = |name: &String| Some(format!("{}={}", path::name(name), path::id(field(item, name)?)));
+        let pair =
+            |name: &String| Some(format!("{}={}", path::name(name), path::id(field(outline, item, name)?)));
         Vec::from_iter(names.iter().filter_map(pair)).join(",")
     }
 }
@@ -61,8 +63,8 @@ pub(super) fn identity(text: &str) -> Cow<'_, str> {
 }
 
 /// The value of a field, unless it is null.
-fn field<'a>(object: &'a str, name: &str) -> Option<&'a str> {
-    let member = members(object).find(|member| minimally_escaped(member.quoted_name()) == name)?;
+fn field<'a>(outline: &Outline, object: &'a str, name: &str) -> Option<&'a str> {
+    let member = outline.members(object).find(|member| minimally_escaped(member.quoted_name()) == name)?;
     (member.value != "null").then_some(member.value)
 }
 
@@ -73,17 +75,17 @@ struct Distinct {
     numbers: usize,
 }
 
-fn evident_field(arrays: &[&str]) -> Option<String> {
+fn evident_field(outline: &Outline, arrays: &[&str]) -> Option<String> {
     // Only a field of the first item can be in all of them.
-    let first = arrays.iter().find_map(|array| members(array).next())?;
-    let names = members(first.value).map(|member| minimally_escaped(member.quoted_name()));
+    let first = arrays.iter().find_map(|array| outline.members(array).next())?;
+    let names = outline.members(first.value).map(|member| minimally_escaped(member.quoted_name()));
     let mut fields: HashMap<_, _> = names.map(|name| (name, Distinct::default())).collect();
     let mut items = 0;
     for array in arrays {
         let mut seen = HashSet::default();
-        for item in members(array) {
+        for item in outline.members(array) {
             items += 1;
-            for member in members(item.value) {
+            for member in outline.members(item.value) {
                 let name = minimally_escaped(member.quoted_name());
                 let Some(distinct) = fields.get_mut(&name) else { continue };
                 let count = match member.value {

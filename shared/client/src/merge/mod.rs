@@ -37,6 +37,7 @@ mod identifier;
 mod layout;
 mod lines;
 mod order;
+mod outline;
 mod path;
 mod row;
 #[cfg(test)]

@@ -7,21 +7,24 @@ use foldhash::HashMap;
 use super::document::{Container, Node, Spacing};
 use super::identifier::{Identifier, identity};
 use super::order;
+use super::outline::{Member, Outline};
 use super::path::Path;
 use super::row::{Reason, Row};
 use super::verdict::{Verdict, judge};
 use super::versions::{Lineage, Part, Versions};
 use crate::json::minimally_escaped;
-use crate::json::tokens::{Member, Tokens, is_number, members};
+use crate::json::tokens::{Tokens, is_number};
 
 type Parts<'a> = Versions<Part<'a>>;
 
 pub(super) fn merge(lineage: &Lineage, parts: &Parts<'_>, by: &[String], rows: &mut Vec<Row>) -> Node {
     let root = Place { path: Path::default(), id_fields: &[], is_id: false, comma: "," };
-    Merger { by, rows }.value(lineage, parts, &root)
+    let outline = Outline::of(parts.present().map(|part| part.text));
+    Merger { outline: &outline, by, rows }.value(lineage, parts, &root)
 }
 
 struct Merger<'m> {
+    outline: &'m Outline,
     by: &'m [String],
     rows: &'m mut Vec<Row>,
 }
@@ -60,7 +63,7 @@ impl Merger<'_> {
         let all_start_with = |bracket| containers.present().all(|part| part.text.starts_with(bracket));
         if all_start_with('{')
             && let Some(table) =
-                Table::of(&containers, |member| Some(minimally_escaped(member.quoted_name())))
+                Table::of(self.outline, &containers, |member| Some(minimally_escaped(member.quoted_name())))
         {
             return self.members(lineage, &containers, &table, None, place).0;
         }
@@ -72,9 +75,10 @@ impl Merger<'_> {
 
     fn array(&mut self, lineage: &Lineage, parts: &Parts<'_>, arrays: &Parts<'_>, place: &Place<'_>) -> Node {
         let texts: Vec<_> = arrays.present().map(|part| part.text).collect();
-        let identifier = Identifier::of(&texts, self.by);
-        let table =
-            identifier.as_ref().and_then(|identifier| Table::of(arrays, |item| identifier.id(item.value)));
+        let identifier = Identifier::of(self.outline, &texts, self.by);
+        let table = identifier.as_ref().and_then(|identifier| {
+            Table::of(self.outline, arrays, |item| identifier.id(self.outline, item.value))
+        });
         let Some(table) = table else {
             let mut verdict = judge_parts(lineage, parts, |_| true);
             if verdict.winner.is_err_and(|reason| reason != Reason::NoAncestor) {
@@ -106,7 +110,7 @@ impl Merger<'_> {
         identifier: Option<&Identifier>,
         place: &Place<'_>,
     ) -> (Node, order::Order) {
-        let spacing = spacing(containers, place.comma);
+        let spacing = spacing(self.outline, containers, place.comma);
         let comma = if spacing.between.contains('\n') { ", " } else { &spacing.between };
         let mut merged = Vec::with_capacity(table.members.len());
         for versions in &table.members {
@@ -124,7 +128,7 @@ impl Merger<'_> {
                 let place = match identifier {
                     _ if are_same(&parts.all) => Place { path: Path::default(), ..*place },
                     Some(identifier) => {
-                        let path = place.path.item(identifier.label(member.value));
+                        let path = place.path.item(identifier.label(self.outline, member.value));
                         Place { path, id_fields: identifier.fields(), is_id: false, comma }
                     }
                     None => {
@@ -161,13 +165,17 @@ struct Table<'a> {
 
 impl<'a> Table<'a> {
     /// `None` unless the members of each version have distinct ids.
-    fn of(containers: &Parts<'a>, id: impl Fn(&Member<'a>) -> Option<Cow<'a, str>>) -> Option<Self> {
+    fn of(
+        outline: &Outline,
+        containers: &Parts<'a>,
+        id: impl Fn(&Member<'a>) -> Option<Cow<'a, str>>,
+    ) -> Option<Self> {
         let mut numbers = HashMap::default();
         let mut table = Self { members: Vec::new(), lists: Vec::new() };
         // Ancestors come first, so that the rows are in their order.
         for (version, container) in containers.all.iter().enumerate().rev() {
             let mut list = Vec::new();
-            for member in container.iter().flat_map(|container| members(container.text)) {
+            for member in container.iter().flat_map(|container| outline.members(container.text)) {
                 let number = *numbers.entry(id(&member)?).or_insert_with(|| {
                     table.members.push(Vec::with_capacity(1));
                     table.members.len() - 1
@@ -226,12 +234,12 @@ fn is_new_to_the_others(lineage: &Lineage, parts: &Parts<'_>, holders: &[usize])
 }
 
 /// The whitespace of the first version that shows it.
-fn spacing(containers: &Parts<'_>, nearby_comma: &str) -> Spacing {
+fn spacing(outline: &Outline, containers: &Parts<'_>, nearby_comma: &str) -> Spacing {
     let mut insides = containers.present().filter_map(|part| part.text.get(1..part.text.len() - 1));
     let inside = insides.find(|inside| !inside.trim_ascii().is_empty()).unwrap_or_default();
     let first = inside.strip_suffix(inside.trim_ascii_start()).unwrap_or_default();
     let last = inside.strip_prefix(inside.trim_ascii_end()).unwrap_or_default();
-    let between = match containers.present().find_map(|part| members(part.text).nth(1)) {
+    let between = match containers.present().find_map(|part| outline.members(part.text).nth(1)) {
         Some(second) => second.before.to_owned(),
         None if first.is_empty() => nearby_comma.to_owned(),
         None => format!(",{first}"),

@@ -113,3 +113,11 @@ fn notation_and_indentation_are_kept() {
         [r#"{"a":"\u00e9","b":1.0}"#, r#"{"b":1,"a":"é"}"#, r#"{"a":"x","b":1}"#, r#"{"b":1,"a":"x"}"#],
     ]);
 }
+
+#[test]
+fn changes_merge_at_the_deepest_level() {
+    let nested = |a: u8, b: u8| {
+        format!(r#"{}{{"a":{a},"s":"]}}\"[","b":{b}}}{}"#, r#"[{"id":1,"in":"#.repeat(60), "}]".repeat(60))
+    };
+    check(&[[&nested(0, 0), &nested(1, 0), &nested(0, 2), &nested(1, 2)]]);
+}

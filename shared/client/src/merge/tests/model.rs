@@ -27,7 +27,7 @@ fn as_json(cells: &Cells) -> String {
     for (cell, number) in cells {
         match cell % 3 {
             0 => {
-                cart["items"].as_array_mut().unwrap().push(json!({"sku": format!("s{cell}"), "qty": number}))
+                cart["items"].as_array_mut().unwrap().push(json!({"sku": format!("s{cell}"), "qty": number}));
             }
             1 => cart["addresses"][cell % 2][format!("f{cell}")] = json!(format!("v{number}")),
             _ => cart[format!("f{cell}")] = json!([number, 0]),
@@ -38,7 +38,7 @@ fn as_json(cells: &Cells) -> String {
 
 /// A cell is a line under its heading.
 fn as_text(cells: &Cells) -> String {
-    let line = |cell| cells.get(&cell).map(|number| format!("{cell} is {number}\n")).unwrap_or_default();
+    let line = |cell| cells.get(&cell).map_or_default(|number| format!("{cell} is {number}\n"));
     (0..CELLS).flat_map(|cell| [format!("# {cell}\n"), line(cell)]).collect()
 }
 
