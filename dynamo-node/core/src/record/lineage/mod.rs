@@ -97,7 +97,7 @@ impl Record {
         }))
     }
 
-    /// The inverse of [`Self::stored_lineages`]. `None` if `next` fails, or yields one that does not fit this record.
+    /// The inverse of [`Self::stored_lineages`]. `None` if `next` fails, or its results do not fit this record.
     pub(super) fn load_lineages(
         &mut self,
         mut next: impl FnMut() -> Option<Option<StoredLineage>>,
@@ -110,6 +110,6 @@ impl Record {
                 sibling.lineage = Some(Arc::new(Lineage { seen: base.with(&seen)?, details, kept }));
             }
         }
-        Some(())
+        self.has_lineage().then_some(())
     }
 }
