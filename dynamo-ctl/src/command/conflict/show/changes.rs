@@ -20,6 +20,9 @@ use crate::prelude::*;
 /// The paths that are shown without `-o wide`.
 const PATHS_MAX: usize = 20;
 
+/// The same, if siblings have no columns of their own and so a path takes several lines.
+const TALL_PATHS_MAX: usize = 8;
+
 /// The different versions of a path that are shown if siblings have no columns of their own.
 const VERSIONS_MAX: usize = 6;
 
@@ -46,7 +49,8 @@ enum Content<'a> {
     Value(Cow<'a, [u8]>, Tone),
 }
 
-type Line<'a> = (String, Vec<Content<'a>>);
+/// A path, and the other cells of each of its lines.
+type Entry<'a> = (String, Vec<Vec<Content<'a>>>);
 
 fn words<'a>(text: impl Into<Cow<'a, str>>, tone: Tone) -> Content<'a> {
     Content::Words(text.into(), tone)
@@ -69,12 +73,13 @@ impl<'a> Changes<'a> {
         if all.is_empty() {
             return Ok(());
         }
-        let rows = chosen(all, if is_wide { usize::MAX } else { PATHS_MAX });
         let siblings = self.got.siblings.len();
         let has_ancestor = !self.got.ancestors.is_empty();
         let has_result = matches!(self.merge, Cow::Borrowed(_));
         let columns = siblings + usize::from(has_ancestor) + usize::from(has_result);
         let has_room = siblings == 2 || CELL_MIN + columns * (CELL_MIN + GAP) <= width;
+        let paths_max = if has_room { PATHS_MAX } else { TALL_PATHS_MAX };
+        let rows = chosen(all, if is_wide { usize::MAX } else { paths_max });
 
         let mut headings = vec!["PATH".to_owned()];
         headings.extend(has_ancestor.then(|| "ANCESTOR".to_owned()));
@@ -86,14 +91,14 @@ impl<'a> Changes<'a> {
         }
         headings.extend(has_result.then(|| "MERGED".to_owned()));
 
-        let mut lines: Vec<Line<'_>> = Vec::new();
+        let mut entries = Vec::new();
         for row in &rows {
             let middles = if has_room {
                 vec![(0..siblings).map(|index| self.change(row, index, glyphs)).collect()]
             } else {
                 self.versions(row, glyphs)
             };
-            let mut path = Some(path(row));
+            let mut lines = Vec::new();
             let mut ancestor = Some(self.ancestor(row));
             let mut result = Some(self.result(row));
             let once = |content: &mut Option<_>| content.take().unwrap_or(words("", Tone::Plain));
@@ -101,10 +106,11 @@ impl<'a> Changes<'a> {
                 let mut cells = Vec::from_iter(has_ancestor.then(|| once(&mut ancestor)));
                 cells.extend(middle);
                 cells.extend(has_result.then(|| once(&mut result)));
-                lines.push((path.take().unwrap_or_default(), cells));
+                lines.push(cells);
             }
+            entries.push((path(row), lines));
         }
-        let cells = fitted(&headings, &lines, width);
+        let cells = fitted(&headings, &entries, width);
         output.lines(&[String::new()])?;
         output.grid(headings, cells)?;
         let more = all.len() - rows.len();
@@ -246,15 +252,17 @@ fn time(ms: u64) -> String {
 }
 
 /// Cuts the widest cells until the lines fit the screen.
-fn fitted(headings: &[String], lines: &[Line<'_>], screen: usize) -> Vec<Vec<Cell>> {
+fn fitted(headings: &[String], entries: &[Entry<'_>], screen: usize) -> Vec<Vec<Cell>> {
     let mut widths: Vec<usize> = headings.iter().map(|heading| heading.width()).collect();
-    for (path, contents) in lines {
-        let cells = contents.iter().map(|content| match content {
-            Content::Words(text, _) => text.width(),
-            Content::Value(bytes, _) => preview(bytes, screen).width(),
-        });
-        for (width, cell) in widths.iter_mut().zip(std::iter::once(path.width()).chain(cells)) {
-            *width = cell.max(*width);
+    for (path, lines) in entries {
+        for contents in lines {
+            let cells = contents.iter().map(|content| match content {
+                Content::Words(text, _) => text.width(),
+                Content::Value(bytes, _) => preview(bytes, screen).width(),
+            });
+            for (width, cell) in widths.iter_mut().zip(std::iter::once(path.width()).chain(cells)) {
+                *width = cell.max(*width);
+            }
         }
     }
     let Some((&path_width, widths)) = widths.split_first() else { return Vec::new() };
@@ -262,20 +270,24 @@ fn fitted(headings: &[String], lines: &[Line<'_>], screen: usize) -> Vec<Vec<Cel
     let fits = |cap: &usize| path_width.min(PATH_MIN.max(*cap)) + values_width(*cap) <= screen;
     let cap = (CELL_MIN..screen).rev().find(fits).unwrap_or(CELL_MIN);
     let path_cap = screen.saturating_sub(values_width(cap)).max(CELL_MIN);
-    let line = |(path, contents): &Line<'_>| {
+    let mut rows = Vec::new();
+    for (path, lines) in entries {
         let values = || {
-            contents.iter().filter_map(|content| match content {
+            lines.iter().flatten().filter_map(|content| match content {
                 Content::Value(bytes, _) => Some(&bytes[..]),
                 Content::Words(..) => None,
             })
         };
-        let cells = contents.iter().map(|content| match content {
-            Content::Words(text, tone) => cell(text).toned(*tone),
-            Content::Value(bytes, tone) => cell(cut(&excerpt(bytes, values(), cap), cap, 0)).toned(*tone),
-        });
-        std::iter::once(cell(cut(path, path_cap, path_cap * 2 / 3))).chain(cells).collect()
-    };
-    lines.iter().map(line).collect()
+        let mut path = cut(path, path_cap, path_cap * 2 / 3);
+        for contents in lines {
+            let cells = contents.iter().map(|content| match content {
+                Content::Words(text, tone) => cell(text).toned(*tone),
+                Content::Value(bytes, tone) => cell(cut(&excerpt(bytes, values(), cap), cap, 0)).toned(*tone),
+            });
+            rows.push(std::iter::once(cell(std::mem::take(&mut path))).chain(cells).collect());
+        }
+    }
+    rows
 }
 
 /// Shortens a text to `width` columns, of which its end keeps up to `end_width`.

@@ -2,7 +2,7 @@
 
 use dynamo_client::merge::{Base, Change, Merge, Reason, Row};
 use dynamo_types::key::Value;
-use dynamo_types::wire::client::{Ancestor, ClockEntry, Got, Sibling};
+use dynamo_types::wire::client::{ClockEntry, Got, Sibling};
 use dynamo_types::wire::conflict::Cause;
 
 use crate::args::data_args::KeyLocation;
@@ -10,7 +10,7 @@ use crate::command::conflict::graph::replaced;
 use crate::command::conflict::read::TracedRead;
 use crate::prelude::*;
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations};
-use crate::schema::sibling::SiblingForm;
+use crate::schema::sibling::{AncestorForm, SiblingForm};
 
 #[derive(Debug, Serialize)]
 pub(super) struct SiblingsHead {
@@ -53,14 +53,6 @@ pub(super) struct MergeForm {
     undecided: usize,
     /// Null if a path is undecided, or the merge deletes the key.
     merged: Option<JsonBytes>,
-}
-
-#[derive(Debug, Serialize)]
-struct AncestorForm {
-    value: JsonBytes,
-    written_ms: u64,
-    /// The pairs of one-based sibling numbers whose ancestor it is.
-    pairs: Vec<(usize, usize)>,
 }
 
 /// One path that a sibling changed. Its values are text, as they were written.
@@ -182,13 +174,8 @@ fn holdings(map: &ClusterMap, reading: &TracedRead) -> Option<Vec<Holding>> {
 impl MergeForm {
     pub(super) fn new(got: &Got) -> Self {
         let merge = Merge::of(got);
-        let ancestor = |ancestor: &Ancestor| AncestorForm {
-            value: bytes(&ancestor.value),
-            written_ms: ancestor.wall_ms,
-            pairs: ancestor.pairs.iter().map(|(one, other)| (one + 1, other + 1)).collect(),
-        };
         Self {
-            ancestors: got.ancestors.iter().map(ancestor).collect(),
+            ancestors: AncestorForm::all(&got.ancestors),
             paths: merge.rows().iter().map(|row| PathForm::new(row, got.siblings.len())).collect(),
             undecided: merge.undecided().count(),
             merged: merge.value().ok().flatten().as_ref().map(bytes),
