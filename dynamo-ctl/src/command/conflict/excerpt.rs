@@ -18,6 +18,6 @@ pub(super) fn excerpt<'a>(value: &[u8], others: impl IntoIterator<Item = &'a [u8
 }
 
 /// The number of leading bytes that are equal.
-pub(super) fn common_prefix(one: &[u8], other: &[u8]) -> usize {
+fn common_prefix(one: &[u8], other: &[u8]) -> usize {
     one.iter().zip(other).take_while(|(one, other)| one == other).count()
 }

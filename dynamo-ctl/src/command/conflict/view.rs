@@ -87,7 +87,7 @@ impl<'a> Rendered<'a> {
     }
 
     /// The first `lines_max` lines, and a note if there are more.
-    pub(super) fn show(&self, _: &[Self], lines_max: usize) -> Vec<String> {
+    pub(super) fn show(&self, lines_max: usize) -> Vec<String> {
         let mut lines = self.lines();
         let line = |(index, line): (usize, &[u8])| match self.kind {
             Kind::Hex => hex_row(index * HEX_ROW_BYTES, line),
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     fn lines(value: Option<&[u8]>, kind: Kind, lines_max: usize) -> Vec<String> {
-        Rendered::new(value, kind, 80).show(&[], lines_max)
+        Rendered::new(value, kind, 80).show(lines_max)
     }
 
     fn shown(value: &[u8]) -> (Kind, Vec<String>) {

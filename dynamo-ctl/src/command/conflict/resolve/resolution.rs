@@ -269,7 +269,7 @@ fn dry_run_lines(name: &str, strategy: &Strategy, merged: &Merged) -> Vec<String
         let text = gzip::whole_text(value.as_bytes());
         lines.extend(text.is_some().then(|| "  (inside gzip)".to_owned()));
         let bytes = Some(text.as_deref().unwrap_or(value.as_bytes()));
-        let shown = Rendered::new(bytes, ValueFormat::Auto.kind(bytes), WIDTH).show(&[], LINES_MAX);
+        let shown = Rendered::new(bytes, ValueFormat::Auto.kind(bytes), WIDTH).show(LINES_MAX);
         lines.extend(shown.into_iter().map(|line| format!("  {line}")));
     }
     lines

@@ -79,7 +79,7 @@ impl Details {
             _ => title.to_owned(),
         };
         let width = self.width.saturating_sub(INDENT.len()).max(1);
-        let shown = Rendered::new(bytes, self.form.kind(bytes), width).show(&[], self.lines_max);
+        let shown = Rendered::new(bytes, self.form.kind(bytes), width).show(self.lines_max);
         let indented = shown.into_iter().map(|line| format!("{INDENT}{line}"));
         output.lines(&[String::new(), title].into_iter().chain(indented).collect::<Vec<_>>())
     }
