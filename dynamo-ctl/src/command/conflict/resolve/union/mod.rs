@@ -23,7 +23,7 @@ use crate::text::preview;
 
 /// The hint for siblings that have no union.
 const OTHER_STRATEGIES_HINT: &str =
-    "inspect the siblings with `dynamo-ctl conflict show`, then use --keep, --newest, --with or --edit";
+    "inspect the siblings with `dynamo-ctl conflict show`, then merge them three ways by leaving out --union";
 
 /// The most warnings of one kind for a key. One more counts the rest.
 const WARNINGS_MAX: usize = 5;
