@@ -99,6 +99,11 @@ fn data(lab: &Lab, registry: &mut ShapeRegistry) {
     let bulk = ["conflict", "resolve", "--from", "conflicts", "--newest", "--dry-run"];
     registry.record(lab, "conflict resolve --from", 0, &bulk);
     registry.record(lab, "conflict resolve", 0, &["conflict", "resolve", "shared", "--newest"]);
+    expect(lab, 0, &["get", "shared", "--context-out", "seen"]);
+    expect(lab, 0, &["put", "shared", "two", "--context-in", "seen"]);
+    expect(lab, 0, &["put", "shared", "three", "--context-in", "seen"]);
+    registry.record(lab, "conflict show", 0, &["conflict", "show", "shared"]);
+    expect(lab, 0, &["conflict", "resolve", "shared"]);
     registry.record(lab, "bucket set", 0, &["bucket", "set", "carts", "--create", "--r", "1", "--w", "1"]);
     registry.record(lab, "bucket largest", 0, &["bucket", "largest"]);
     registry.record(lab, "delete", 0, &["delete", "--prefix", "gone", "--yes"]);
