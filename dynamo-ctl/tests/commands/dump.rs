@@ -305,3 +305,41 @@ fn an_import_notices_that_a_line_is_missing() {
     import(&lab, 0, &["--dry-run", "--allow-partial"], &lost);
     import(&lab, 0, &["--dry-run"], &(whole.clone() + &whole));
 }
+
+#[test]
+fn files_hold_the_ancestor_only_of_a_live_conflict() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
+    let ancestors = |bucket: &str| {
+        let got: Value =
+            serde_json::from_slice(&expect(&lab, 0, &["get", "cart", "-b", bucket, "-o", "json"]).stdout)
+                .unwrap();
+        got["ancestors"].clone()
+    };
+    let text = |line: &[&str]| String::from_utf8(expect(&lab, 0, line).stdout).unwrap();
+    expect(&lab, 0, &["put", "cart", r#"["milk","older"]"#]);
+    expect(&lab, 0, &["put", "cart", r#"["milk","shared"]"#, "--update"]);
+    expect(&lab, 0, &["get", "cart", "--context-out", "seen"]);
+    for value in [r#"["milk"]"#, r#"["milk","eggs"]"#] {
+        expect(&lab, 0, &["put", "cart", value, "--context-in", "seen"]);
+    }
+    let original = ancestors("default");
+    assert_eq!(original[0]["value"]["utf8"], r#"["milk","shared"]"#);
+    assert_eq!(original[0]["pairs"], json!([[1, 2]]));
+    let export = text(&["export"]);
+    expect(&lab, 0, &["backup", "create", "backups"]);
+    for file in [&export, &text(&["backup", "cat", "backups"])] {
+        assert!(file.contains("shared") && !file.contains("older"), "{file}");
+    }
+    expect(&lab, 0, &["restore", "backups", "--bucket", "default", "--into", "restored"]);
+    assert_eq!(ancestors("restored"), original);
+
+    expect(&lab, 0, &["put", "cart", r#"["milk","tea"]"#, "--update"]);
+    assert_eq!(ancestors("default"), json!([]));
+    expect(&lab, 0, &["backup", "create", "backups"]);
+    for file in [text(&["export"]), text(&["backup", "cat", "backups", "--bucket", "default"])] {
+        assert!(!file.contains("shared") && !file.contains("eggs"), "{file}");
+    }
+    import(&lab, 0, &["--update"], &export);
+    assert_eq!(ancestors("default"), original, "the value that the import replaced is not the ancestor");
+}
