@@ -6,11 +6,12 @@
 use dynamo_types::error::Failure;
 use dynamo_types::wire::client::{Put, Written};
 use dynamo_types::wire::rpc::{LATE_MS, Request, Stamping, Verb};
+use dynamo_types::wire::update::{Operation, Update};
 
 use super::settings::{Overrides, Settings};
 use crate::context::Context;
 use crate::record::row::Row;
-use crate::record::{Late, STAMP_AGE_MAX_MS};
+use crate::record::{Late, STAMP_AGE_MAX_MS, is_additive};
 use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
@@ -75,6 +76,19 @@ struct Slot {
     put: Instant,
     /// Of the updates that have begun, unless they only add.
     update: Instant,
+    /// Of those that set fields. A record does not show whether a field's number was set or incremented.
+    fields_set: Instant,
+}
+
+impl Slot {
+    /// The latest arrival of a write that this update could undo.
+    fn latest_rival_of(&self, update: &Update) -> Instant {
+        let increments_field = update.operations.iter().any(|operation| {
+            matches!(operation, Operation::IncrementField(..) | Operation::IncrementFieldFloat(..))
+        });
+        let latest = self.put.max(self.update);
+        if increments_field { latest.max(self.fields_set) } else { latest }
+    }
 }
 
 /// The keys that one shard has written recently, in a direct-mapped table.
@@ -88,9 +102,16 @@ impl RecentWrites {
         }
     }
 
-    pub(super) fn update_began(&mut self, row: &Row, arrival: Arrival) {
-        if let Some(slot) = self.claim(row) {
-            slot.update = slot.update.max(arrival.began());
+    pub(super) fn update_began(&mut self, row: &Row, update: &Update, arrival: Arrival) {
+        let sets_fields = |operation: &Operation| matches!(operation, Operation::SetFields(_));
+        if update.may_write() && !is_additive(update) {
+            if let Some(slot) = self.claim(row) {
+                slot.update = slot.update.max(arrival.began());
+            }
+        } else if update.operations.iter().any(sets_fields)
+            && let Some(slot) = self.claim(row)
+        {
+            slot.fields_set = slot.fields_set.max(arrival.began());
         }
     }
 
@@ -116,7 +137,7 @@ impl RecentWrites {
         match &request.verb {
             Verb::Put(_) if matches!(request.options.stamping, Stamping::Backdated(_)) => None,
             Verb::Put(put) if is_blind(view, put) && slot.put > arrival.cutoff() => Some(replaced(view, row)),
-            Verb::Update(update) if update.may_write() && slot.put.max(slot.update) > arrival.cutoff() => {
+            Verb::Update(update) if update.may_write() && slot.latest_rival_of(update) > arrival.cutoff() => {
                 Some(Err(Failure::Overtaken { waited_ms: request.options.age_ms }))
             }
             _ => None,

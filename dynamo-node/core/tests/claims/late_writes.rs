@@ -37,6 +37,10 @@ fn hset(field: &'static str, value: &'static str) -> Write {
     Write::Update(Operation::SetFields(vec![(field.into(), value.into())]))
 }
 
+fn hincrby(field: &'static str) -> Write {
+    Write::Update(Operation::IncrementField(field.into(), 1))
+}
+
 fn sadd(member: &'static str) -> Write {
     Write::Update(Operation::AddMembers(vec![member.into()]))
 }
@@ -122,6 +126,8 @@ fn a_delayed_write_leaves_later_ones_alone() {
         (INCR, vec![set("0")]),
         (INCR, vec![INCR, Write::Update(swap("10"))]),
         (hset("f", "old"), vec![hset("f", "new")]),
+        (hincrby("f"), vec![hset("f", "10")]),
+        (hincrby("f"), vec![hset("f", "10"), hincrby("f")]),
         (sadd("x"), vec![sadd("x"), srem("x"), sadd("y")]),
         (srem("x"), vec![sadd("x")]),
         (expire(Expiry::After(60_000)), vec![set("new"), expire(Expiry::Never)]),
@@ -148,6 +154,7 @@ fn a_write_that_only_queued_succeeds() {
         (INCR, vec![INCR], true),
         (sadd("x"), vec![sadd("y")], true),
         (hset("f", "old"), vec![hset("g", "new")], true),
+        (hincrby("f"), vec![hincrby("f")], true),
     ];
     for (delayed, later, changes_key) in &cases {
         for is_linearizable in [false, true] {

@@ -35,7 +35,6 @@ use super::update::{Mandate, Waiter, unavailable};
 use super::{Coordinator, refuse};
 use crate::context::Context;
 use crate::interface::message::Epoch;
-use crate::record::is_additive;
 use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -116,8 +115,8 @@ fn rows_in<'a, T>(
 impl Coordinator {
     /// Starts or queues an update, or any request in a linearizable bucket.
     pub(super) fn order_update(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiter: Waiter) {
-        if waiter.update().is_some_and(|update| update.may_write() && !is_additive(update)) {
-            self.recent_writes.update_began(&row, waiter.arrival());
+        if let Some(update) = waiter.update() {
+            self.recent_writes.update_began(&row, update, waiter.arrival());
         }
         let (reservation, is_read) = waiter.update().map_or((None, false), |update| {
             (update.reservation, update.operations.is_empty() && update.returns_contents)
