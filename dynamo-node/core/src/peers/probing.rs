@@ -31,6 +31,8 @@ pub(crate) struct Schedule {
     resumed: Instant,
     /// When this node was last paused, or out of touch with most of its site.
     pub(super) cut_off: Instant,
+    /// When its peers last avoided it for being slow.
+    avoided: Instant,
 }
 
 impl Schedule {
@@ -48,9 +50,10 @@ impl Schedule {
         since < self.resumed || (since < now && self.overdue_ms(now) >= LONG_PAUSE_MS)
     }
 
-    /// Whether this node has been paused or cut off since then, so that others may have taken its place.
-    pub(crate) fn was_cut_off_since(&self, cx: &Context<'_>, since: Instant) -> bool {
-        since <= self.cut_off || self.overdue_ms(cx.now.monotonic) > cx.config.ping_interval_ms
+    /// Whether this node has been paused, cut off or avoided since then, so that others may have taken its place.
+    pub(crate) fn was_impaired_since(&self, cx: &Context<'_>, since: Instant) -> bool {
+        since <= self.cut_off.max(self.avoided)
+            || self.overdue_ms(cx.now.monotonic) > cx.config.ping_interval_ms
     }
 
     /// How late the next tick is.
@@ -101,6 +104,9 @@ impl Members {
         let responsive = site.clone().filter(|&&node| self.is_responsive(node)).count();
         if responsive < majority_of(site.count()) {
             self.schedule.cut_off = now;
+        }
+        if self.responses.is_avoided {
+            self.schedule.avoided = now;
         }
         Failures { unresponsive, down }
     }

@@ -193,6 +193,30 @@ fn a_delayed_script_does_not_overtake_the_next_command_of_its_pipeline() {
 }
 
 #[test]
+fn a_script_that_waited_at_a_slow_node_does_not_undo_a_later_delete() {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, false);
+    let [a, b, slow] = fixture.owners(KEY).try_into().unwrap();
+    let links: Vec<_> = (1..=4).filter(|&other| other != slow).map(|other| [slow, other]).collect();
+    fixture.delay_links(&links, 190);
+    let serve = |fixture: &mut Fixture, rounds| {
+        for _ in 0..rounds {
+            [a, b].into_iter().for_each(|node| _ = fixture.get(node, KEY));
+            fixture.run_for_precisely(50);
+        }
+    };
+    serve(&mut fixture, 40);
+    let mut commit = update(&fixture, vec![Operation::Put("old".into(), Expiry::Never)]);
+    commit.preconditions = vec![Version::of(&read(&mut fixture, a)).into()];
+    let commit = Request::new(RequestId(1), fixture.now_ms, TIMEOUT_MS, Verb::Update(commit));
+    let script = Received(Retries::new(commit), fixture.now_ms);
+    serve(&mut fixture, 12);
+    write(&mut fixture, b, &set("new"));
+    write(&mut fixture, b, &DEL);
+    let result = complete(&mut fixture, slow, script);
+    assert!(matches!(result, Err(Failure::Overtaken { .. })), "{result:?}");
+}
+
+#[test]
 fn a_delayed_put_becomes_a_sibling_of_a_later_delete() {
     let mut fixture = Fixture::of(3);
     let received = receive(&mut fixture, &set("old"));

@@ -239,7 +239,7 @@ impl<'a> Draft<'a> {
         // No tenure shows who has coordinated a linearizable key.
         late.has_no_removals |= self.is_own
             && self.view.state().is_linearizable(self.row.bucket())
-            && !self.view.members.schedule.was_cut_off_since(cx, waiter.arrival().instant());
+            && !self.view.members.schedule.was_impaired_since(cx, waiter.arrival().instant());
         Some(late)
     }
 
