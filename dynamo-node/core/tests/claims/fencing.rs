@@ -190,10 +190,9 @@ fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
 
 #[test]
 fn an_update_that_waits_for_the_hung_disk_of_its_coordinator_is_unknown_within_a_second() {
-    let mut fixture = with_bucket(ConflictPolicy::Lww, true);
-    let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+    let (mut fixture, [a, b, ..]) = cluster();
     exact(&mut fixture, b, INCR).unwrap();
-    fixture.stall_disk(a);
+    fixture.hang_disk(a);
     let call = begin(&mut fixture, b, KEY, INCR);
     let (waited_ms, result) = time(&mut fixture, call);
     assert!(matches!(result, Err(Failure::OutcomeUnknown { .. })), "{result:?}");
