@@ -7,10 +7,33 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use dynamo_types::key::Value;
-use dynamo_types::wire::client::{Got, RestoredAncestor};
+use dynamo_types::wire::client::{Ancestor, Got, RestoredAncestor};
+use serde::{Deserialize, Serialize};
 
 use super::sibling::{Conditions, ImportSibling, InputBytes, SiblingIn, SiblingOut};
-use crate::schema::sibling::AncestorForm;
+use crate::text::JsonBytes;
+
+/// The newest version that the writers of some siblings had all seen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AncestorForm {
+    pub value: JsonBytes,
+    /// The time of its write, as a Unix timestamp.
+    pub written_ms: u64,
+    /// The pairs of siblings whose ancestor it is, by their numbers.
+    pub pairs: Vec<(usize, usize)>,
+}
+
+impl AncestorForm {
+    /// Converts the ancestors of a key, numbering its siblings from 1.
+    pub fn all(ancestors: &[Ancestor]) -> Vec<Self> {
+        let form = |ancestor: &Ancestor| Self {
+            value: ancestor.value.as_bytes().into(),
+            written_ms: ancestor.wall_ms,
+            pairs: ancestor.pairs.iter().map(|(one, other)| (one + 1, other + 1)).collect(),
+        };
+        ancestors.iter().map(form).collect()
+    }
+}
 
 /// Also adds the conditions of each write. Otherwise the imported siblings would count as written without a context.
 pub(super) fn record(got: &Got, siblings: &mut [SiblingOut]) {
@@ -81,7 +104,6 @@ fn group_id<'a>(ancestor: &Value, members: impl Iterator<Item = &'a ImportSiblin
 #[cfg(test)]
 mod tests {
     use dynamo_types::key::Key;
-    use dynamo_types::wire::client::Ancestor;
 
     use super::*;
     use crate::dump::line::{self, Line, RecordOut};

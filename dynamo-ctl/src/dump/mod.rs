@@ -1,6 +1,6 @@
 //! The formats that `export`, `import` and backups read and write.
 
-mod ancestors;
+pub mod ancestors;
 pub mod collection;
 pub mod databases;
 pub mod line;

@@ -10,8 +10,8 @@ use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::types::{Collection, DataType};
 use serde::{Deserialize, Serialize};
 
+use super::ancestors::AncestorForm;
 use super::collection::{self, FieldOut, FieldsIn};
-use crate::schema::sibling::AncestorForm;
 use crate::text::JsonBytes;
 use crate::units::finite_expiry;
 

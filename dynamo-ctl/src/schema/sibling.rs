@@ -2,9 +2,9 @@
 
 use dynamo_types::key::Value;
 use dynamo_types::map::{ClusterMap, ConflictPolicy};
-use dynamo_types::wire::client::{Ancestor, Sibling};
+use dynamo_types::wire::client::Sibling;
 use dynamo_types::wire::conflict::Circumstances;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::clock::{ClockEntryForm, disambiguate_incarnations};
 use crate::output::{Column, Item, cell, or_unknown};
@@ -84,28 +84,6 @@ impl SiblingForm {
         let words = [(truncated, "clock truncated"), (apart, "replicas unreachable"), (blind, "no context")];
         let words: Vec<&str> = words.into_iter().filter(|(holds, _)| *holds).map(|(_, word)| word).collect();
         if words.is_empty() { "with context".to_owned() } else { words.join(", ") }
-    }
-}
-
-/// The newest version that the writers of some siblings had all seen.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AncestorForm {
-    pub value: JsonBytes,
-    /// The time of its write, as a Unix timestamp.
-    pub written_ms: u64,
-    /// The pairs of siblings whose ancestor it is, by their numbers.
-    pub pairs: Vec<(usize, usize)>,
-}
-
-impl AncestorForm {
-    /// Converts the ancestors of a key, numbering its siblings from 1.
-    pub fn all(ancestors: &[Ancestor]) -> Vec<Self> {
-        let form = |ancestor: &Ancestor| Self {
-            value: ancestor.value.as_bytes().into(),
-            written_ms: ancestor.wall_ms,
-            pairs: ancestor.pairs.iter().map(|(one, other)| (one + 1, other + 1)).collect(),
-        };
-        ancestors.iter().map(form).collect()
     }
 }
 

@@ -8,9 +8,10 @@ use dynamo_types::wire::conflict::Cause;
 use crate::args::data_args::KeyLocation;
 use crate::command::conflict::graph::replaced;
 use crate::command::conflict::read::TracedRead;
+use crate::dump::ancestors::AncestorForm;
 use crate::prelude::*;
 use crate::schema::clock::{ClockEntryForm, disambiguate_incarnations};
-use crate::schema::sibling::{AncestorForm, SiblingForm};
+use crate::schema::sibling::SiblingForm;
 
 #[derive(Debug, Serialize)]
 pub(super) struct SiblingsHead {
