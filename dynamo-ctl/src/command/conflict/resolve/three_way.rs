@@ -61,27 +61,24 @@ pub(super) struct ThreeWay {
 }
 
 impl ThreeWay {
-    /// The merge, and a warning if the newest sibling decided any path.
+    /// The merge, and a warning if the newest sibling decided a path that the user has not named.
     pub(super) fn merge(&self, got: &Got) -> (Merge, Vec<Warning>) {
         let mut merge = Merge::new(&got.siblings, &got.ancestors, &self.by);
-        let mut preferred = Vec::new();
-        merge.prefer_newest(|path| {
-            let applies = self.prefers_newest(path);
-            preferred.extend(applies.then(|| path.to_string()));
-            applies
-        });
-        let warning = (!preferred.is_empty()).then(|| Warning {
+        merge.prefer_newest(|path| self.names(path));
+        let mut unnamed = Vec::new();
+        if self.prefer.contains(&Preference::Newest) {
+            unnamed.extend(merge.undecided().map(|(_, row)| row.path().to_string()));
+            merge.prefer_newest(|_| true);
+        }
+        let warning = (!unnamed.is_empty()).then(|| Warning {
             kind: WarningKind::VersionDiscarded,
-            text: format!("the newest change was kept for {}", path_list(&preferred)),
+            text: format!("the newest change was kept for {}", path_list(&unnamed)),
         });
         (merge, warning.into_iter().collect())
     }
 
-    fn prefers_newest(&self, path: &Path) -> bool {
-        let applies = |preference: &Preference| match preference {
-            Preference::Newest => true,
-            Preference::NewestAt(pattern) => path.matches(pattern),
-        };
+    fn names(&self, path: &Path) -> bool {
+        let applies = |preference: &Preference| matches!(preference, Preference::NewestAt(pattern) if path.matches(pattern));
         self.prefer.iter().any(applies) || self.newest_groups.contains(&path.general())
     }
 }
