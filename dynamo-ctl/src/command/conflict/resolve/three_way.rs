@@ -161,7 +161,8 @@ impl<'a> RowTexts<'a> {
     pub(super) fn new(row: &'a Row, width: usize) -> Self {
         // Comparing all pairs would be quadratic.
         let first = row.contenders().into_iter().filter_map(|index| row.sibling(index)).take(3);
-        Self { row, compared: first.map(Value::as_bytes).collect(), width }
+        let ancestor = if let Base::Value(value) = row.ancestor() { Some(value) } else { None };
+        Self { row, compared: first.chain(ancestor).map(Value::as_bytes).collect(), width }
     }
 
     /// `None` without an ancestor.
