@@ -224,9 +224,11 @@ fn versions_need_a_data_role_and_the_printed_command_resolves_them() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--nodes", "1"]);
     lab.ctl(&["bucket", "set", "carts"]).expect_code(0);
-    for value in ["apples", "pears"] {
-        lab.ctl(&["put", "--bucket", "carts", "it's mine", value]).expect_code(0);
-    }
+    let put = |rest: &str| lab.bash(&format!(r#"dynamo-ctl put -b carts "it's mine" {rest}"#)).expect_code(0);
+    put("[]");
+    lab.bash(r#"dynamo-ctl get -b carts "it's mine" --context-out seen"#).expect_code(0);
+    put(r#"'["apples"]' --context-in seen"#);
+    put(r#"'["pears"]' --context-in seen"#);
     let open = |config: &PathBuf| {
         let mut top = Pty::start(lab.command("dynamo-top").arg("--config").arg(config), 250, 40);
         top.wait_for_text("LIVE");
@@ -242,13 +244,13 @@ fn versions_need_a_data_role_and_the_printed_command_resolves_them() {
     fs::write(&operator, config.to_string()).unwrap();
     assert!(!open(&operator).wait_for_text("the role must be").contains("apples"));
     let listed = lab.run("dynamo-top", &["-n", "1", "--pane", "conflicts", "-o", "csv"]).expect_code(0);
-    assert!(listed.text().contains(",carts,2,11,"), "{}", listed.text());
+    assert!(listed.text().contains(",carts,2,19,"), "{}", listed.text());
 
     let mut top = open(&all_roles);
     let screen = top.wait_for_text("apples");
     assert!(screen.contains("pears"), "{screen}");
     let command = screen.rsplit_once("$ ").unwrap().1.lines().next().unwrap();
-    lab.bash(&format!("VISUAL='printf both >' {command}")).expect_code(0);
+    lab.bash(command).expect_code(0);
     top.press("\r");
     top.wait_for_text("no keys with siblings");
 }
