@@ -59,6 +59,8 @@ pub(super) enum SecondRound {
 #[derive(Debug)]
 pub(super) struct FirstRound {
     identity: RequestIdentity,
+    /// `None` if the store chooses it.
+    stamp: Option<Stamp>,
     outranked_by: Option<Stamp>,
     /// The time of a second round that a write needs because of its old stamp.
     renewal: Option<Stamp>,
@@ -88,6 +90,7 @@ impl FirstRound {
                 .is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < cx.cluster_time.0);
         Some(Self {
             identity,
+            stamp: write.stamp,
             outranked_by: None,
             renewal: is_old.then(|| Stamp::at(cx.cluster_time)),
             late,
@@ -121,7 +124,7 @@ impl FirstRound {
                 let failure = (!is_stored).then(|| late.failure());
                 return Some(SecondRound::Never {
                     failure,
-                    is_merged: is_stored || record.has_later_put(late),
+                    is_merged: is_stored || record.has_later_put(late, self.stamp),
                 });
             }
         }

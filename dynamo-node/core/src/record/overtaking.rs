@@ -69,8 +69,10 @@ impl Record {
     }
 
     /// Whether such a write has replaced the whole value, so that the late one would have left no trace.
-    pub(crate) fn has_later_put(&self, late: Late) -> bool {
-        self.siblings.iter().any(|(dot, put)| dot.actor != Actor::CONSENSUS && late.precedes(put.stamp.wall))
+    /// After a clock has gone back, an earlier put seems later too, but its stamp is below `own`.
+    pub(crate) fn has_later_put(&self, late: Late, own: Option<Stamp>) -> bool {
+        let mut puts = self.siblings.iter().filter(|(dot, _)| dot.actor != Actor::CONSENSUS);
+        puts.any(|(_, put)| late.precedes(put.stamp.wall) && Some(put.stamp) > own)
     }
 
     /// Whether a late update could undo such a write.

@@ -175,6 +175,17 @@ fn a_delayed_put_with_a_low_quorum_is_acknowledged_only_if_a_later_put_replaced_
 }
 
 #[test]
+fn a_delayed_put_is_not_lost_to_an_earlier_one_after_the_clocks_went_back() {
+    let (mut fixture, [a, ..]) = cluster();
+    write(&mut fixture, a, &set("old"));
+    let received = receive(&mut fixture, &Write::PutToOneReplica("new"));
+    fixture.skews_ms.extend((1..=4).map(|node| (node, -60_000)));
+    fixture.run_for(3_000);
+    let result = complete(&mut fixture, a, received);
+    assert_eq!(fixture.get(a, KEY), [if result.is_ok() { "new" } else { "old" }], "{result:?}");
+}
+
+#[test]
 fn a_delayed_script_does_not_overtake_the_next_command_of_its_pipeline() {
     for is_linearizable in [false, true] {
         let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
