@@ -22,7 +22,16 @@ enum State {
     Heard,
     Expected,
     Probed,
+    /// Its probe is overdue, so puts go elsewhere.
     Silent,
+    /// Its probe is still unanswered a little later, so puts may also fence it. That fails the updates that it is running.
+    Absent,
+}
+
+impl State {
+    fn is_silent(self) -> bool {
+        matches!(self, Self::Silent | Self::Absent)
+    }
 }
 
 #[derive(Debug)]
@@ -39,11 +48,15 @@ pub(super) struct Silence(BTreeMap<NodeId, Watch>);
 
 impl Silence {
     pub(super) fn is_silent(&self, node: NodeId) -> bool {
-        self.0.get(&node).is_some_and(|watch| watch.state == State::Silent)
+        self.0.get(&node).is_some_and(|watch| watch.state.is_silent())
+    }
+
+    pub(super) fn is_absent(&self, node: NodeId) -> bool {
+        self.0.get(&node).is_some_and(|watch| watch.state == State::Absent)
     }
 
     pub(super) fn is_anyone_silent(&self) -> bool {
-        self.0.values().any(|watch| watch.state == State::Silent)
+        self.0.values().any(|watch| watch.state.is_silent())
     }
 
     /// Notes that a put waits for a node.
@@ -71,7 +84,7 @@ impl Silence {
 
     pub(super) fn heard(&mut self, cx: &Context<'_>, view: View<'_>, node: NodeId) {
         if let Some(watch) = self.0.get_mut(&node) {
-            if watch.state == State::Silent {
+            if watch.state.is_silent() {
                 watch.due = cx.now.monotonic.plus_ms(probe_after_ms(view));
             }
             watch.state = State::Heard;
@@ -82,7 +95,7 @@ impl Silence {
         self.0.values().map(|watch| watch.due).min()
     }
 
-    /// Fires the timers. Returns the nodes that have become silent.
+    /// Fires the timers. Returns the nodes that have become silent or absent.
     pub(super) fn tick(
         &mut self,
         cx: &mut Context<'_>,
@@ -96,12 +109,18 @@ impl Silence {
             let (state, wait_ms) = match watch.state {
                 _ if now < watch.due => return true,
                 // This node was stalled itself, so the answer may be waiting.
-                State::Probed if now.since_ms(watch.due) > answer_ms / 2 => (State::Probed, answer_ms / 2),
+                State::Probed | State::Silent if now.since_ms(watch.due) > answer_ms / 2 => {
+                    (watch.state, answer_ms / 2)
+                }
                 State::Probed => {
                     silent.push(node);
-                    (State::Silent, cx.config.reroute_after_ms)
+                    (State::Silent, ANSWER_WITHIN_MS)
                 }
-                State::Silent => return false,
+                State::Silent => {
+                    silent.push(node);
+                    (State::Absent, cx.config.reroute_after_ms)
+                }
+                State::Absent => return false,
                 _ if !is_awaited(cx, node) => return false,
                 State::Heard => (State::Expected, probe_after_ms(view)),
                 State::Expected => {

@@ -175,6 +175,20 @@ fn a_put_leaves_a_dead_coordinator_within_milliseconds() {
 }
 
 #[test]
+fn a_put_does_not_fence_the_updates_of_a_coordinator_for_one_slow_round_trip() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    exact(&mut fixture, a, INCR).unwrap();
+    (0..18_000).for_each(|_| fixture.advance(1));
+    fixture.delay_links(&[[a, b], [a, c]], 8);
+    let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));
+    let mut calls = vec![begin(&mut fixture, a, KEY, INCR)];
+    calls.push(fixture.begin(4_000, b, None, put));
+    for call in calls {
+        time(&mut fixture, call).1.unwrap();
+    }
+}
+
+#[test]
 fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
     for (policy, is_linearizable) in [(ConflictPolicy::Lww, false), (ConflictPolicy::Siblings, true)] {
         let mut fixture = with_bucket(policy, is_linearizable);

@@ -327,7 +327,7 @@ impl Tenure {
     ) -> bool {
         let is_late = cx.now.monotonic.since_ms(takeover.began) >= handover_ms(view);
         let has_failed =
-            |node| silence.is_silent(node) || (is_late && view.members.responses.is_lagging(node));
+            |node| silence.is_absent(node) || (is_late && view.members.responses.is_lagging(node));
         self.awaited(cx, view).next().is_some() && self.awaited(cx, view).all(has_failed)
     }
 
