@@ -189,6 +189,25 @@ fn a_put_does_not_fence_the_updates_of_a_coordinator_for_one_slow_round_trip() {
 }
 
 #[test]
+fn a_restarted_owner_does_not_fence_its_substitute_before_they_connect() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    fixture.stop(a);
+    fixture.run_for(5_000);
+    exact(&mut fixture, b, INCR).unwrap();
+    fixture.split(a, b);
+    fixture.start_serving(&[a]);
+    fixture.delay_links(&[[b, c]], 80);
+    let update = begin(&mut fixture, b, KEY, INCR);
+    let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));
+    let put = fixture.begin(4_000, a, None, put);
+    (0..100).for_each(|_| fixture.advance(1));
+    fixture.heal();
+    for call in [update, put] {
+        time(&mut fixture, call).1.unwrap();
+    }
+}
+
+#[test]
 fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
     for (policy, is_linearizable) in [(ConflictPolicy::Lww, false), (ConflictPolicy::Siblings, true)] {
         let mut fixture = with_bucket(policy, is_linearizable);
