@@ -48,7 +48,7 @@ pub(super) fn record(got: &Got, siblings: &mut [SiblingOut]) {
 
 pub(super) fn take(siblings: &mut [SiblingIn]) -> Vec<AncestorForm> {
     let conditions = siblings.first_mut().and_then(|first| first.conditions.as_mut());
-    conditions.map(|conditions| std::mem::take(&mut conditions.ancestors)).unwrap_or_default()
+    conditions.map_or_default(|conditions| std::mem::take(&mut conditions.ancestors))
 }
 
 /// A put carries one ancestor, so this forms disjoint groups in which every pair has the same. Other pairs lose theirs.
