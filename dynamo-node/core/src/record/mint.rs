@@ -60,7 +60,7 @@ pub struct Bounds {
     pub stamps_until: Timestamp,
     /// Whether the write loses entirely to typed entries with a higher stamp, instead of replacing only their base (rule P19).
     pub is_all_or_nothing: bool,
-    /// When a node first received the write, by its coordinator's clock. Unlike the stamp, that does not depend on the client.
+    /// When a node first received the write, by its coordinator's clock. That does not depend on the client's.
     pub arrived: Option<Timestamp>,
     /// Set if the write must not undo a later one (rule P22).
     pub late: Option<Late>,
@@ -130,7 +130,12 @@ impl Record {
         self.check_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
-        let written = bounds.arrived.unwrap_or(stamp.wall);
+        // A context shows which dot is a sibling's only by its time.
+        let written = if write.policy == ConflictPolicy::Siblings {
+            stamp.wall
+        } else {
+            bounds.arrived.unwrap_or(stamp.wall)
+        };
         let is_outranked =
             bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp);
         if is_outranked || (is_overtaken && write.policy == ConflictPolicy::Lww) {
@@ -249,7 +254,7 @@ impl Record {
     /// which would otherwise block senders that run no second round.
     fn stamp_for(&self, write: &Write, bounds: &Bounds) -> Stamp {
         if write.policy == ConflictPolicy::Siblings {
-            return Stamp::mint(write.wall, write.past.stamp);
+            return Stamp::mint(bounds.arrived.unwrap_or(write.wall), write.past.stamp);
         }
         let seen = write.past.stamp.max(self.lww_stamp().filter(|stamp| stamp.wall > bounds.stamps_until));
         Stamp::at(write.wall).max(seen.unwrap_or_default()).next_write(write.request)

@@ -227,6 +227,20 @@ fn a_script_that_waited_at_a_slow_node_does_not_undo_a_later_delete() {
     assert!(matches!(result, Err(Failure::Overtaken { .. })), "{result:?}");
 }
 
+/// The HTTP gateway finds the dot of a write, and so its ETag, by that time.
+#[test]
+fn the_clock_entry_of_a_sibling_has_the_time_of_its_stamp() {
+    for skew_ms in [-200, 200] {
+        let mut fixture = with_bucket(ConflictPolicy::Siblings, false);
+        let [a, ..] = fixture.owners(KEY)[..] else { unreachable!() };
+        fixture.client_skew_ms = skew_ms;
+        fixture.put(a, KEY, "value");
+        let record = fixture.object(a, KEY).unwrap();
+        let times: Vec<_> = record.clock.entries().map(|(_, at)| at).collect();
+        assert_eq!(times, [record.past().stamp.unwrap().wall]);
+    }
+}
+
 #[test]
 fn a_delayed_put_becomes_a_sibling_of_a_later_delete() {
     let mut fixture = Fixture::of(3);
