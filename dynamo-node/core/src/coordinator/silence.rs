@@ -144,9 +144,12 @@ fn answer_within_ms(view: View<'_>) -> u64 {
     ANSWER_WITHIN_MS + 2 * view.members.responses.jitter_ms()
 }
 
-/// Without epochs, leaving a node early would break the order.
+/// Without epochs, leaving a node early would break the order. After a restart, a probe is lost until the nodes connect.
 fn is_watchable(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
-    view.state().has_epochs() && node != cx.me.node && !view.members.is_far(node)
+    view.state().has_epochs()
+        && node != cx.me.node
+        && !view.members.is_far(node)
+        && !view.members.liveness.is_expected(cx, node)
 }
 
 fn probe(cx: &mut Context<'_>, node: NodeId, row: &Row) {

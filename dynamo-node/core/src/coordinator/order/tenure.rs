@@ -326,9 +326,8 @@ impl Tenure {
         takeover: Takeover,
     ) -> bool {
         let is_late = cx.now.monotonic.since_ms(takeover.began) >= handover_ms(view);
-        // After a restart, this node may not have connected yet.
-        let is_absent = |node| silence.is_absent(node) && !view.members.liveness.is_expected(cx, node);
-        let has_failed = |node| is_absent(node) || (is_late && view.members.responses.is_lagging(node));
+        let has_failed =
+            |node| silence.is_absent(node) || (is_late && view.members.responses.is_lagging(node));
         self.awaited(cx, view).next().is_some() && self.awaited(cx, view).all(has_failed)
     }
 
