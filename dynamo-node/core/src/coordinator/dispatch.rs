@@ -163,7 +163,10 @@ impl Coordinator {
         let op = cx.ids.operation();
         let mark = cx.mark();
         let deadline = deadline_of(cx, &request);
-        let is_alive = nodes.first().is_some_and(|&first| self.updates.has_just_responded(cx, first));
+        // Its connection may have closed since that response.
+        let is_alive = nodes.first().is_some_and(|&first| {
+            self.updates.has_just_responded(cx, first) && !view.members.responses.is_unconfirmed(first)
+        });
         let mut delegate = Box::new(update::Delegate::new(cx, view, caller, row, request, nodes, deadline));
         let step = delegate.try_next(cx, view, op, is_alive);
         self.keep_new(cx, view, Entry::new(cx, op, Operation::Delegate(delegate), mark), step);

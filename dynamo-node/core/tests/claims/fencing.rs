@@ -1,10 +1,11 @@
 //! Replicas fence a former coordinator, so that a failover is both quick and in order (rule P19).
 
 use dynamo_core::ids::CallId;
+use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Body, Question};
 use dynamo_core::record::Motion;
 use dynamo_types::error::Failure;
-use dynamo_types::id::RequestId;
+use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::control::Command;
@@ -219,6 +220,19 @@ fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
         assert!(matches!(result, Err(Failure::OutcomeUnknown { .. })), "{result:?}");
         assert!(waited_ms <= 1_000, "{waited_ms} simulated ms");
     }
+}
+
+#[test]
+fn an_update_is_sent_over_a_new_connection_only_after_a_probe() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    exact(&mut fixture, d, INCR).unwrap();
+    fixture.is_lost = |body| matches!(body, Body::ProbeReply(_));
+    [a, b, c].into_iter().for_each(|owner| fixture.enqueue(d, Input::Connected(NodeId(owner))));
+    fixture.lose(d, a);
+    let call = begin(&mut fixture, d, KEY, INCR);
+    fixture.is_lost = |_| false;
+    fixture.heal();
+    assert_eq!(finish(&mut fixture, call), Ok(Output::Integer(2)));
 }
 
 #[test]

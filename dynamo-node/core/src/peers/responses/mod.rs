@@ -75,7 +75,7 @@ impl Responses {
         self.records.get(&node).is_some_and(|record| record.is_overdue)
     }
 
-    pub(super) fn is_unconfirmed(&self, node: NodeId) -> bool {
+    pub(crate) fn is_unconfirmed(&self, node: NodeId) -> bool {
         self.records.get(&node).is_some_and(|record| record.is_unconfirmed)
     }
 
