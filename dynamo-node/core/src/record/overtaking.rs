@@ -2,7 +2,7 @@
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::rpc::LATE_MS;
-use dynamo_types::wire::update::{Operation, Update};
+use dynamo_types::wire::update::{Operation, TtlCondition, Update};
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, Item, Record};
@@ -61,6 +61,11 @@ pub(crate) fn is_additive(update: &Update) -> bool {
     writes.clone().any(adds) && writes.all(|operation| adds(operation) || matches!(operation, Expire(..)))
 }
 
+fn replaces_ttl(update: &Update) -> bool {
+    let replaces = |operation: &Operation| matches!(operation, Operation::Expire(_, condition) if *condition != TtlCondition::HasNoTtl);
+    update.operations.iter().any(replaces)
+}
+
 impl Record {
     /// Whether the key has a write that began well after the late one.
     pub(crate) fn has_overtaken(&self, late: Late) -> bool {
@@ -80,7 +85,7 @@ impl Record {
         if !update.may_write() || !self.has_overtaken(late) {
             return false;
         }
-        if !is_additive(update) {
+        if !is_additive(update) || (replaces_ttl(update) && self.has_later_ttl(late)) {
             return true;
         }
         let replaces = |operation| self.entries().iter().any(|entry| late.would_replace(operation, entry));
@@ -91,6 +96,16 @@ impl Record {
         let is_increment =
             |operation: &Operation| !operation.may_write() || matches!(operation, Operation::Increment(_));
         !update.operations.iter().all(is_increment) || !self.has_value() || self.may_have_later_reset(late)
+    }
+
+    /// A string has its TTL in its sibling.
+    fn has_later_ttl(&self, late: Late) -> bool {
+        let typed = self.typed.as_ref().and_then(|typed| typed.ttl);
+        typed.is_some_and(|ttl| late.precedes_stamp(ttl.stamp, ttl.dot))
+            || self
+                .siblings
+                .iter()
+                .any(|(&dot, base)| base.expires.is_some() && late.precedes_stamp(base.stamp, dot))
     }
 
     /// Consensus stores a number that it sets like one that it increments.

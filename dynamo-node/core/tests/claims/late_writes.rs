@@ -19,6 +19,8 @@ enum Write {
     Put(Option<&'static str>),
     PutToOneReplica(&'static str),
     Update(Operation),
+    /// An increment that also sets this TTL, as rate limiters do.
+    Limit(u64),
 }
 
 const DEL: Write = Write::Update(Operation::Delete);
@@ -64,6 +66,10 @@ fn receive(fixture: &mut Fixture, write: &Write) -> Received {
             let mut update = update(fixture, vec![operation.clone()]);
             update.allows_resets = true;
             Verb::Update(update)
+        }
+        Write::Limit(ttl_ms) => {
+            let expire = Operation::Expire(Expiry::After(*ttl_ms), TtlCondition::Always);
+            Verb::Update(update(fixture, vec![Operation::Increment(1), expire]))
         }
     };
     let mut request = Request::new(RequestId(fixture.now_ms.into()), fixture.now_ms, TIMEOUT_MS, verb);
@@ -130,6 +136,7 @@ fn a_delayed_write_leaves_later_ones_alone() {
         (hincrby("f"), vec![hset("f", "10"), hincrby("f")]),
         (sadd("x"), vec![sadd("x"), srem("x"), sadd("y")]),
         (srem("x"), vec![sadd("x")]),
+        (Write::Limit(60_000), vec![Write::Limit(3_600_000)]),
         (expire(Expiry::After(60_000)), vec![set("new"), expire(Expiry::Never)]),
     ];
     for (delayed, later) in &cases {
@@ -152,6 +159,8 @@ fn a_write_that_only_queued_succeeds() {
         (set("old"), vec![], true),
         (set("old"), vec![set("new")], false),
         (INCR, vec![INCR], true),
+        (INCR, vec![Write::Limit(60_000)], true),
+        (Write::Limit(60_000), vec![INCR], true),
         (sadd("x"), vec![sadd("y")], true),
         (hset("f", "old"), vec![hset("g", "new")], true),
         (hincrby("f"), vec![hincrby("f")], true),
