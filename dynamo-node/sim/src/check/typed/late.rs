@@ -1,7 +1,7 @@
 //! Decides which writes a delayed one would undo if it took effect after them (rule P22).
 
 use dynamo_types::key::Value;
-use dynamo_types::wire::update::{Operation, Output, SetCondition};
+use dynamo_types::wire::update::{Expiry, Operation, Output, SetCondition, TtlCondition};
 
 use crate::typed::{Command, Entry, Response};
 
@@ -12,6 +12,9 @@ const LATE_US: u64 = 500_000;
 enum Effect<'a> {
     Reset,
     ChangeTtl,
+    /// Sets a TTL only if there is none.
+    AddTtl,
+    RemoveTtl,
     /// An increment or an append.
     Extend,
     IncrementField(&'a Value),
@@ -40,9 +43,12 @@ pub(super) fn overtakers(write: &Entry, entries: &[Entry]) -> u64 {
 }
 
 fn undoes(late: Effect<'_>, later: Effect<'_>) -> bool {
-    use Effect::{Add, Assign, ChangeTtl, IncrementField, Remove, Reset};
+    use Effect::{Add, AddTtl, Assign, ChangeTtl, IncrementField, Remove, RemoveTtl, Reset};
     match (late, later) {
-        (Reset, _) | (_, Reset) | (ChangeTtl, ChangeTtl) => true,
+        (Reset, _)
+        | (_, Reset)
+        | (ChangeTtl | RemoveTtl, ChangeTtl | AddTtl | RemoveTtl)
+        | (AddTtl, RemoveTtl) => true,
         (Remove(removed), Add(name) | Assign(name) | IncrementField(name))
         | (Add(name) | Assign(name) | IncrementField(name), Remove(removed)) => {
             removed.is_none_or(|removed| removed == name)
@@ -87,6 +93,10 @@ fn effect<'a>(operation: &'a Operation, output: Option<&'a Output>) -> Option<Ef
             Effect::Remove(Some(names.first()?))
         }
         (Operation::PopMembers { .. }, _) => Effect::Remove(None),
+        (Operation::Expire(Expiry::After(_), TtlCondition::HasNoTtl), None) => Effect::AddTtl,
+        (Operation::Expire(Expiry::Never, _) | Operation::GetAndExpire(Expiry::Never), _) => {
+            Effect::RemoveTtl
+        }
         (Operation::Expire(..) | Operation::GetAndExpire(_), _) if *operation != Operation::TAKE => {
             Effect::ChangeTtl
         }
