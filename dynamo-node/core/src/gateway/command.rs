@@ -26,7 +26,12 @@ pub fn is_later(version: &Sibling, arrived_ms: u64) -> bool {
 pub fn check_not_overtaken(got: &Got, arrived_ms: u64, age_ms: u32) -> Result<(), Failure> {
     // For a prompt command, such a version comes from a fast clock.
     let is_late = u64::from(age_ms) >= LATE_MS;
-    if is_late && got.siblings.iter().any(|version| is_later(version, arrived_ms)) {
+    // A TTL change keeps the time of its version, so only the clock shows it.
+    let has_later_entry = || got.clock.iter().any(|entry| entry.wall_ms > arrived_ms.saturating_add(LATE_MS));
+    let is_overtaken = |version: &Sibling| {
+        is_later(version, arrived_ms) || (version.policy == ConflictPolicy::Siblings && has_later_entry())
+    };
+    if is_late && got.siblings.iter().any(is_overtaken) {
         return Err(Failure::Overtaken { waited_ms: age_ms });
     }
     Ok(())

@@ -131,7 +131,7 @@ impl Record {
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
         // A context shows which dot is a sibling's only by its time.
-        let written = if write.policy == ConflictPolicy::Siblings {
+        let written = if write.policy == ConflictPolicy::Siblings && write.stamp.is_none() {
             stamp.wall
         } else {
             bounds.arrived.unwrap_or(stamp.wall)

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use dynamo_types::error::Failure;
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::level::Durability;
+use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::client;
 use dynamo_types::wire::rpc::Stamping;
@@ -111,8 +112,13 @@ impl Put {
             _ => false,
         };
         bounds.is_all_or_nothing = may_be_repeated && state.is_ordered(request.bucket);
-        if !matches!(identity.stamping, Stamping::Backdated(_)) {
-            bounds.arrived = Some(identity.arrival.wall(cx, cx.cluster_time));
+        let arrived = identity.arrival.wall(cx, cx.cluster_time);
+        if let Stamping::Backdated(origin) = identity.stamping {
+            // Unlike a restored version, a TTL change is a new write, which a late one must not undo.
+            let is_new = origin.policy == ConflictPolicy::Siblings && origin.circumstances.is_none();
+            bounds.arrived = is_new.then_some(arrived);
+        } else {
+            bounds.arrived = Some(arrived);
             bounds.late = identity.arrival.late(cx, cx.cluster_time);
             put.blind = (put.fence.is_some() && is_blind(view, request)).then_some(identity.arrival);
         }

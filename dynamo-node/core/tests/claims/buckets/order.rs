@@ -1,6 +1,6 @@
 //! Last-writer-wins respects real order, and a change of TTL reverts nothing (rule P5).
 
-use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries};
+use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries, check_not_overtaken};
 use dynamo_types::id::RequestId;
 use dynamo_types::key::Key;
 use dynamo_types::map::ConflictPolicy;
@@ -120,6 +120,24 @@ fn a_tombstone_from_a_fast_clock_is_kept_until_its_time_has_passed() {
     assert!(fixture.object(1, "page").is_some());
     fixture.run_for(300_000);
     assert!(fixture.object(1, "page").is_none());
+}
+
+#[test]
+fn a_late_command_sees_a_later_ttl_change_in_a_bucket_with_siblings() {
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "page", "value");
+    let arrived_ms = fixture.now_ms;
+    fixture.run_for(1_000);
+    let got = read(&mut fixture);
+    assert_eq!(check_not_overtaken(&got, arrived_ms, 1_000), Ok(()));
+    let now_ms = fixture.now_ms;
+    let change = EXPIRE.decide(Some(&got), ConflictPolicy::Siblings, now_ms * 1_000).unwrap().unwrap();
+    let options = change.stamping.into();
+    let put = change.into_put(fixture.bucket(), Key::new("page").unwrap());
+    let mut request = Request::new(RequestId(now_ms.into()), now_ms, 4_000, Verb::Put(put));
+    request.options = options;
+    complete(&mut fixture, 1, request);
+    assert!(check_not_overtaken(&read(&mut fixture), arrived_ms, 1_000).is_err());
 }
 
 #[test]
