@@ -46,8 +46,9 @@ pub(super) fn judge(
         }
         _ if may_be_interrupted && failure.outcome() == Outcome::Unknown => {
             world.coverage.count("update beside an outage had an unknown outcome");
-            let max_us =
-                if outage.is_some_and(Outage::is_total) { INTERRUPTED_MAX_US } else { QUEUED_MAX_US };
+            // A node that is back before then may have a queue.
+            let is_lasting = |outage: Outage| outage.is_total() && outage.for_us >= INTERRUPTED_MAX_US;
+            let max_us = if outage.is_some_and(is_lasting) { INTERRUPTED_MAX_US } else { QUEUED_MAX_US };
             let is_masked = outage.is_some_and(|outage| outage.is_masked);
             (took_us > max_us && !is_masked).then_some((Check::UpdateLatency, what))
         }
