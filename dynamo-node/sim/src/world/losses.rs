@@ -74,8 +74,17 @@ impl World {
 
     pub(crate) fn note_lost(&mut self, machine: usize, rows: impl IntoIterator<Item = Row>) {
         for row in rows {
-            let loss = Loss { machine, from_us: self.now_us, until_us: u64::MAX };
-            self.losses.rows.entry(row.clone()).or_default().0.push(loss);
+            // The survivors may have become equal, but a destroyed holder's copy is missing until it is replaced.
+            let state = self.current_state();
+            let placed = state.placed(state.partitions.of(row.token()));
+            let is_missing = |&at: &usize| {
+                let other = self.machine(at);
+                at == machine || (other.is_destroyed && placed.is_holder(other.me.node))
+            };
+            let missing = (0..self.machines.len()).filter(is_missing);
+            let losses: Vec<Loss> =
+                missing.map(|machine| Loss { machine, from_us: self.now_us, until_us: u64::MAX }).collect();
+            self.losses.rows.entry(row.clone()).or_default().0.extend(losses);
             self.losses.unrepaired.insert(row);
         }
     }
