@@ -124,6 +124,23 @@ fn no_update_runs_between_the_rounds_of_a_put_even_across_a_drain() {
 }
 
 #[test]
+fn a_second_round_follows_its_partition_to_the_new_owners() {
+    let (mut fixture, [a, b, ..]) = cluster();
+    run(&mut fixture, a, INCR).unwrap();
+    let second_round = outranked_put(&mut fixture, a, "100");
+    fixture.change(b, &[Change::Leave { node: crate::ring::name(a) }]);
+    let is_reader = |fixture: &Fixture| {
+        let state = &fixture.metadata(a).unwrap().state;
+        state.placed(state.partitions.of(fixture.row(KEY).token())).readers().contains(&NodeId(a))
+    };
+    while is_reader(&fixture) {
+        fixture.advance(1);
+    }
+    assert!(matches!(fixture.send(a, second_round), Ok(Answer::Written(_))));
+    assert_eq!(fixture.get(b, KEY), ["100"]);
+}
+
+#[test]
 fn a_sender_that_dies_between_its_rounds_neither_blocks_nor_changes_the_key() {
     let (mut fixture, [a, b, c, _]) = cluster();
     run(&mut fixture, a, INCR).unwrap();

@@ -41,7 +41,12 @@ impl Order {
     /// Whether the key's turn is kept for the second round of this put.
     pub(in crate::coordinator) fn awaits(&self, view: View<'_>, row: &Row, put: RequestId) -> bool {
         self.keys.get(row).is_some_and(|key| key.outranked.iter().any(|(id, _)| *id == put))
-            && (!is_fenced(view, row) || self.running_epoch(view, row).is_some())
+            && (!is_fenced(view, row) || self.may_continue(view, row))
+    }
+
+    /// A ring change can take the partition from this node between two rounds.
+    fn may_continue(&self, view: View<'_>, row: &Row) -> bool {
+        self.running_epoch(view, row).is_some() && view.local_readers_of(row).contains(&view.members.me)
     }
 
     /// Remembers the coordinator that keeps a forwarded put's turn.
