@@ -282,6 +282,24 @@ fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
 }
 
 #[test]
+fn a_put_that_an_update_has_only_reported_gets_no_second_round() {
+    let (mut fixture, [a, b, ..]) = cluster();
+    let put = Verb::Put(fixture.put_of(KEY, Some("text"), &RequestOptions::default()));
+    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    fixture.send(a, request.clone()).unwrap();
+    let call = begin(&mut fixture, a, KEY, INCR);
+    assert!(updated(fixture.await_reply(call)).unwrap().results[0].is_err());
+    fixture.advance(1);
+    fixture.put(a, KEY, "later");
+    fixture.stop(a);
+    request.options.is_resent = true;
+    let answer = fixture.send(b, request);
+    assert!(matches!(answer, Ok(Answer::Written(_))), "{answer:?}");
+    assert_eq!(fixture.get(b, KEY), ["later"]);
+}
+
+#[test]
 fn a_coordinator_that_has_missed_a_deleted_put_does_not_bring_it_back() {
     let (mut fixture, [a, b, c, _]) = cluster();
     let put = Verb::Put(fixture.put_of(KEY, Some("token"), &RequestOptions::default()));

@@ -139,8 +139,8 @@ impl UpdateBatch {
                 None => applied.results.extend(self.run_convergent(updates, record, &mut commit)),
             }
         }
-        // An update that changes nothing has still reported the value, which a takeover may have left unacknowledged.
-        if applied.minted.is_none() && self.confirms_put && self.takeover.is_some() {
+        // An update that changes nothing has still reported the value, whose sender may have missed its response.
+        if applied.minted.is_none() && self.confirms_put {
             Arc::make_mut(record).confirm_put();
         }
         applied
