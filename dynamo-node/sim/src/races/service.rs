@@ -28,12 +28,17 @@ pub(super) fn judge(
     // A linearizable bucket refuses a put with a stale context.
     let has_context = matches!(entry.command, Command::Put { read: Some(_), .. });
     let may_be_overtaken = matches!(failure, Failure::Overtaken { .. } | Failure::OutcomeUnknown { .. });
+    let seems_overtaken = match failure {
+        // Its first round was stored.
+        Failure::OutcomeUnknown { needed, reached } => reached >= needed,
+        _ => matches!(failure, Failure::Overtaken { .. }),
+    };
     match failure {
         _ if may_be_overtaken && is_overtaken && outage.is_some() && !may_be_interrupted => {
             world.coverage.count("put beside an outage was overtaken by an update");
             None
         }
-        Failure::Overtaken { .. } if took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
+        _ if seems_overtaken && took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
             world.coverage.count("late write failed because of a wrong clock");
             None
         }
