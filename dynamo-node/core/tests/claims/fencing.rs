@@ -4,7 +4,7 @@ use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Body, Question};
 use dynamo_core::record::Motion;
-use dynamo_types::error::Failure;
+use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::admin::BucketExpects;
@@ -87,6 +87,21 @@ fn a_promise_outlasts_a_restart() {
     fixture.split(a, b);
     fixture.start_serving(&[c]);
     assert!(matches!(finish(&mut fixture, interrupted), Err(Failure::OutcomeUnknown { .. })));
+}
+
+#[test]
+fn a_read_from_before_a_restart_does_not_wait_for_the_next_owner_that_restarts() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    exact(&mut fixture, a, INCR).unwrap();
+    fixture.stop(c);
+    fixture.run_for(2_000);
+    fixture.stop(b);
+    fixture.delay_links(&[[a, b]], 20);
+    let call = begin(&mut fixture, a, KEY, INCR);
+    fixture.start_serving(&[b]);
+    let (waited_ms, result) = time(&mut fixture, call);
+    let is_certain = result.as_ref().err().is_none_or(|failure| failure.outcome() != Outcome::Unknown);
+    assert!(waited_ms <= 500 && is_certain, "{result:?} after {waited_ms} simulated ms");
 }
 
 #[test]

@@ -142,8 +142,10 @@ impl Converge {
                 (op, Step::Wait(self.wake))
             }
             _ if view.is_retired(&self.row) => (op, self.fail(cx, view, &Failure::UnknownBucket)),
-            // Nothing was written, so the requests can go to the next coordinator.
-            Event::Fenced { is_replaced: true, .. } if !self.is_writing() => {
+            // Nothing was written, so the requests can go to the next coordinator, or to the next era.
+            Event::Fenced { is_replaced, .. }
+                if !self.is_writing() && (is_replaced || self.lacks_spare_owner(view)) =>
+            {
                 (op, self.fail(cx, view, &unavailable(view)))
             }
             // A tombstone collection came between the read and the write, so nothing was applied.
@@ -211,6 +213,11 @@ impl Converge {
             Settings { strict: self.settings.strict || self.settings.needs_majority, ..self.settings };
         let (get, step) = Get::for_update(cx, view, op, params, &self.row, settings);
         self.after_read(cx, view, get, (op, step))
+    }
+
+    /// Whether an owner has failed, so that a majority may need each of the others.
+    fn lacks_spare_owner(&self, view: View<'_>) -> bool {
+        view.local_readers_of(&self.row).iter().any(|&owner| !view.members.is_responsive(owner))
     }
 
     /// The failure to report if fewer than R owners are up.
