@@ -77,7 +77,7 @@ impl Silence {
     pub(super) fn suspect(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId, row: &Row) {
         if is_watchable(cx, view, node) && !self.0.contains_key(&node) {
             probe(cx, node, row);
-            let due = cx.now.monotonic.plus_ms(answer_within_ms(view));
+            let due = cx.now.monotonic.plus_ms(answer_within_ms(view, node));
             self.0.insert(node, Watch { state: State::Probed, due, row: row.clone() });
         }
     }
@@ -105,7 +105,7 @@ impl Silence {
         let now = cx.now.monotonic;
         let mut silent = Vec::new();
         self.0.retain(|&node, watch| {
-            let answer_ms = answer_within_ms(view);
+            let answer_ms = answer_within_ms(view, node);
             let (state, wait_ms) = match watch.state {
                 _ if now < watch.due => return true,
                 // This node was stalled itself, so the answer may be waiting.
@@ -140,8 +140,10 @@ fn probe_after_ms(view: View<'_>) -> u64 {
     PROBE_AFTER_MS + view.members.responses.write_jitter_ms()
 }
 
-fn answer_within_ms(view: View<'_>) -> u64 {
-    ANSWER_WITHIN_MS + 2 * view.members.responses.jitter_ms()
+/// A node that is steadily a little slow would otherwise lose its partitions, and take them back, again and again.
+fn answer_within_ms(view: View<'_>, node: NodeId) -> u64 {
+    let responses = &view.members.responses;
+    ANSWER_WITHIN_MS + (2 * responses.jitter_ms()).max(responses.tolerated_delay_ms(node))
 }
 
 /// Without epochs, leaving a node early would break the order. After a restart, a probe is lost until the nodes connect.

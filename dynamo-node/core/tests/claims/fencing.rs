@@ -2,7 +2,7 @@
 
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
-use dynamo_core::interface::message::{Body, Question};
+use dynamo_core::interface::message::{Body, Question, Turn};
 use dynamo_core::record::Motion;
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::{NodeId, RequestId};
@@ -202,6 +202,21 @@ fn a_put_does_not_fence_the_updates_of_a_coordinator_for_one_slow_round_trip() {
     for call in calls {
         time(&mut fixture, call).1.unwrap();
     }
+}
+
+#[test]
+fn a_coordinator_that_is_steadily_a_little_slow_keeps_its_puts() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    fixture.put(a, KEY, "old");
+    fixture.delay_links(&[[a, b], [a, c], [a, d]], 14);
+    (0..18_000).for_each(|_| fixture.advance(1));
+    let takeovers =
+        |fixture: &Fixture| fixture.count_delivered(|body| matches!(body, Body::Turn(Turn::Prepare { .. })));
+    let before = takeovers(&fixture);
+    let put = Verb::Put(fixture.put_of(KEY, Some("new"), &RequestOptions::default()));
+    let call = fixture.begin(4_000, b, None, put);
+    time(&mut fixture, call).1.unwrap();
+    assert_eq!(takeovers(&fixture), before);
 }
 
 #[test]

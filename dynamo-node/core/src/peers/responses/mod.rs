@@ -93,6 +93,11 @@ impl Responses {
         2 * (self.usual_ms + self.usual_disk_ms)
     }
 
+    /// The delay of a node's last reply, as far as that is tolerated.
+    pub(crate) fn tolerated_delay_ms(&self, node: NodeId) -> u64 {
+        self.records.get(&node).map_or(0, |record| record.last_delay_ms.min(late_after_ms(0)))
+    }
+
     pub(super) fn peak_delay_ms(&self, node: NodeId) -> u64 {
         self.records.get(&node).map_or(0, |record| record.network.peak_ms())
     }
