@@ -92,6 +92,12 @@ impl Run {
         world.had_faults = true;
         gone.iter().for_each(|&at| world.stop(at, Stop::Killed));
         self.await_late_messages(self.options.setup.config.down_after_ms * 1_000 + 500_000)?;
+        // Behind a burst on a slow link, the resends of that wait have formed another queue.
+        for _ in 0..5 {
+            if self.world.longest_link_queue_us() > 1_000_000 {
+                self.await_late_messages(0)?;
+            }
+        }
         for test_key in 0..self.test_keys().min(4) {
             let before = self.answered();
             let timeout_ms = 3 * self.timeout_ms();

@@ -108,6 +108,10 @@ impl World {
         }
     }
 
+    pub(crate) fn longest_link_queue_us(&self) -> u64 {
+        self.busy_until_us.values().max().map_or(0, |until_us| until_us.saturating_sub(self.now_us))
+    }
+
     /// When a message has been transmitted. Records queue on the link, and messages without any bypass the
     /// queue.
     fn leaves_at(&mut self, from: usize, to: usize, records: u64) -> u64 {
