@@ -29,12 +29,17 @@ pub(super) fn changes(world: &mut World) -> Vec<Change> {
     let members = names(world, |at| world.setup.site_of(at) == site && is_member(world, at));
     let mut joiners = names(world, |at| world.setup.site_of(at) == site);
     joiners.retain(|name| waiting(world).contains(name));
+    let is_leave = |change: &Change| matches!(change, Change::Leave { node } if members.contains(node));
+    // The checks need site 0, and leaves that are staged one by one could retire it.
+    let is_needed = site == 0
+        && world.current_state().staged.iter().filter(|staged| is_leave(&staged.change)).count() + 2
+            >= members.len();
     let rng = &mut world.rng;
     if members.is_empty() || (!joiners.is_empty() && rng.chance(700)) {
         joiners.into_iter().map(|node| Change::Join { node, weight: 1, zone: None }).collect()
     } else if site > 0 && rng.chance(500) {
         members.into_iter().map(|node| Change::Leave { node }).collect()
-    } else if members.len() > 3 && rng.chance(700) {
+    } else if members.len() > 3 && rng.chance(700) && !is_needed {
         vec![Change::Leave { node: rng.pick(&members) }]
     } else {
         vec![Change::Weight { node: rng.pick(&members), weight: rng.pick(&[2, 3, 4]) }]
