@@ -59,13 +59,16 @@ impl Record {
 
     /// Marks the put that an update builds on as complete. If its sender failed over, another round would apply it twice.
     /// The update must have read a majority of the put's site, which shows that nothing outranks the put.
-    pub(crate) fn confirm_put(&mut self) {
-        let Some((dot, put)) = self.siblings.iter().next() else { return };
+    /// Returns whether that has changed the record.
+    pub(crate) fn confirm_put(&mut self) -> bool {
+        let Some((dot, put)) = self.siblings.iter().next() else { return false };
         let is_plain = self.active_typed().is_none() && put.is_under_lww() && dot.actor != Actor::CONSENSUS;
-        if is_plain && !self.superseded.contains(put.request) {
-            self.superseded.insert(put.request, self.superseded.next_generation());
-            self.superseded.bound();
+        if !is_plain || self.superseded.contains(put.request) {
+            return false;
         }
+        self.superseded.insert(put.request, self.superseded.next_generation());
+        self.superseded.bound();
+        true
     }
 
     /// A value that consensus changes loses to a concurrent plain put or delete. A new TTL loses to any that it has not seen.

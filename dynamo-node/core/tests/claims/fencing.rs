@@ -330,6 +330,29 @@ fn a_put_that_an_update_has_only_reported_gets_no_second_round() {
 }
 
 #[test]
+fn a_put_that_a_failed_condition_has_reported_after_a_takeover_gets_no_second_round() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let put = Verb::Put(fixture.put_of(KEY, Some("text"), &RequestOptions::default()));
+    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    fixture.send(a, request.clone()).unwrap();
+    fixture.stop(a);
+    let create = Operation::Set {
+        value: "other".into(),
+        expiry: None,
+        condition: SetCondition::Absent,
+        returns_old: false,
+    };
+    assert_eq!(exact(&mut fixture, b, create), Ok(Output::Flag(false)));
+    fixture.advance(1);
+    fixture.put(b, KEY, "later");
+    request.options.is_resent = true;
+    let answer = fixture.send(c, request);
+    assert!(matches!(answer, Ok(Answer::Written(_))), "{answer:?}");
+    assert_eq!(fixture.get(b, KEY), ["later"]);
+}
+
+#[test]
 fn a_coordinator_that_has_missed_a_deleted_put_does_not_bring_it_back() {
     let (mut fixture, [a, b, c, _]) = cluster();
     let put = Verb::Put(fixture.put_of(KEY, Some("token"), &RequestOptions::default()));

@@ -35,6 +35,7 @@ use super::update::{Mandate, Waiter, unavailable};
 use super::{Coordinator, refuse};
 use crate::context::Context;
 use crate::interface::message::Epoch;
+use crate::record::STAMP_AGE_MAX_MS;
 use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -159,8 +160,10 @@ impl Coordinator {
             (exact, waiters) = waiters.into_iter().partition(Waiter::is_exact);
             exact.into_iter().for_each(|waiter| waiter.fail(cx, view, row, &unavailable(view)));
         }
+        let retried_since = Instant(cx.now.monotonic.0.saturating_sub(STAMP_AGE_MAX_MS * 1_000));
         for waiter in &mut waiters {
             waiter.mandate = Mandate {
+                is_new: !self.order.is_held_since(view, row, retried_since),
                 fence,
                 forced_at: self.order.forced_at(view, row),
                 is_unbroken: self.order.is_held_since(view, row, waiter.arrival().cutoff()),

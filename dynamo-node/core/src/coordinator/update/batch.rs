@@ -117,6 +117,11 @@ impl<'a> Draft<'a> {
             change.get_or_insert_default().is_reset = true;
         }
         let writes = change.is_some();
+        let may_confirm = waiter.mandate.fence.is_some() && self.view.is_from_own_site(&self.record);
+        // A failed condition has reported the value too. That costs a round, so only a takeover is worth it.
+        if !writes && may_confirm && waiter.mandate.is_new && update.may_write() {
+            self.is_changed |= self.record.confirm_put();
+        }
         if let Some(mut change) = change {
             if let Some(late) = self.late(cx, waiter)
                 && self.record.would_be_undone(update, late)
@@ -124,8 +129,7 @@ impl<'a> Draft<'a> {
                 return Err(late.failure());
             }
             let author = self.author(cx, waiter);
-            if waiter.mandate.fence.is_some() && !change.is_reset && self.view.is_from_own_site(&self.record)
-            {
+            if may_confirm && !change.is_reset {
                 self.record.confirm_put();
             }
             let is_take = author.has_sites

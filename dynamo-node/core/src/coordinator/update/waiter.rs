@@ -48,6 +48,8 @@ pub(in crate::coordinator) struct Mandate {
     pub(in crate::coordinator) forced_at: Option<Instant>,
     /// Whether this node has coordinated all writes that could have overtaken the request.
     pub(in crate::coordinator) is_unbroken: bool,
+    /// Whether the tenure is so new that a put of the former coordinator may still be retried.
+    pub(in crate::coordinator) is_new: bool,
 }
 
 /// A request that waits for a decision.
