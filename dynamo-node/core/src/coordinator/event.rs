@@ -64,6 +64,8 @@ pub(super) enum Event {
     Fenced {
         from: NodeId,
         is_replaced: bool,
+        /// The number and coordinator of the epoch that the replica has promised.
+        successor: Option<(u64, NodeId)>,
     },
     /// The node has just stopped responding to this shard.
     Silent {
@@ -99,7 +101,7 @@ impl Event {
             Body::WrongPlacement { op } => (op, Self::WrongPlacement { from }),
             Body::Outdated { op, raised } => (op, Self::Outdated { from, raised }),
             Body::Fenced(Fenced { op, successor, .. }) => {
-                (op, Self::Fenced { from, is_replaced: successor.is_some() })
+                (op, Self::Fenced { from, is_replaced: successor.is_some(), successor })
             }
             Body::ReadReply { op, held, validity, purge_epoch, .. } => {
                 (op, Self::ReadReply { from, held, validity, purge_epoch })

@@ -438,7 +438,7 @@ impl Coordinator {
             self.order.on_fenced(cx, view, fenced);
             // The key's next round takes the request, if this one ends.
             let is_request = matches!(event, Event::Submitted(_));
-            let fenced = Event::Fenced { from: cx.me.node, is_replaced: true };
+            let fenced = Event::Fenced { from: cx.me.node, is_replaced: true, successor: None };
             let events = if is_request { [event, fenced] } else { [fenced, event] };
             return events.into_iter().for_each(|event| self.advance(cx, view, op, event, reported));
         }

@@ -321,7 +321,7 @@ impl Put {
                 self.spread.discount(from);
                 self.reroute(cx, view, op);
             }
-            Event::Fenced { from, is_replaced } => self.fenced(cx, view, from, is_replaced),
+            Event::Fenced { from, is_replaced, .. } => self.fenced(cx, view, from, is_replaced),
             Event::Unreachable { node } => {
                 self.log.unreachable(cx.now, node);
                 self.spread.discount(node);

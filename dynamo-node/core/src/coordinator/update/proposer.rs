@@ -18,7 +18,7 @@ use crate::coordinator::order::POLL_MS;
 use crate::coordinator::overtaking::Arrival;
 use crate::coordinator::{Event, Step, sites};
 use crate::ids::OpId;
-use crate::interface::message::{KeyVote, Question, VoteReply, VoteRequest};
+use crate::interface::message::{Epoch, KeyVote, Question, VoteReply, VoteRequest};
 use crate::interface::pending::{HandoffStep, Pending};
 use crate::record::row::Row;
 use crate::record::{Ballot, Motion, Record};
@@ -153,6 +153,12 @@ impl Proposer {
                 poll.set(node, Status::Failed);
                 self.state = State::Polling(poll);
             }
+            // It answers a message of an earlier batch, since this one runs under that very epoch.
+            (Event::Fenced { successor: Some((number, node)), .. }, state)
+                if node == cx.me.node && self.fence().is_some_and(|own| own.number >= number) =>
+            {
+                self.state = state
+            }
             // The next coordinator's plain writes may have missed a proposal, so its result no longer holds (rule P19).
             (Event::Fenced { is_replaced: true, .. }, _) => self.fail(cx, view, &unavailable(view), |_| true),
             (Event::Fenced { from, .. }, State::Polling(mut poll)) if poll.awaits(from) => {
@@ -252,11 +258,15 @@ impl Proposer {
         if self.batch.is_empty() { State::Idle } else { self.prepare(cx, view) }
     }
 
+    /// A request that has written under an earlier epoch may have been missed, however high the others' are.
+    fn fence(&self) -> Option<Epoch> {
+        self.batch.iter().filter_map(|waiter| waiter.mandate.fence).min()
+    }
+
     fn poll(&mut self, cx: &Context<'_>, view: View<'_>, question: Question) -> Box<Poll> {
         self.serial += 1;
         let Self { op, serial, purge_epoch, basis: (epoch, _), .. } = *self;
-        // A request that has written under an earlier epoch may have been missed, however high the others' are.
-        let fence = self.batch.iter().filter_map(|waiter| waiter.mandate.fence).min();
+        let fence = self.fence();
         let request = VoteRequest {
             op,
             serial,
