@@ -37,6 +37,13 @@ impl Get {
         self.memory_refusals > 0 && self.attempt.tally.verdict() != Verdict::Reached
     }
 
+    /// Whether a majority of the key's owners in this site have responded. A quorum can also consist of fallbacks.
+    pub(in crate::coordinator) fn has_read_majority(&self, view: View<'_>) -> bool {
+        let owners = view.local_readers_of(&self.row);
+        let read = owners.iter().filter(|owner| self.attempt.intact_owners.contains(owner));
+        2 * read.count() > owners.len()
+    }
+
     /// The merged responses, and the failure if there was no quorum.
     pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
         let needed = self.attempt.tally.needed();

@@ -44,6 +44,8 @@ pub(in crate::coordinator) struct Converge {
     queue: VecDeque<Waiter>,
     /// Whether the store has applied the batch.
     is_applied: bool,
+    /// Whether the read has reached a majority of the owners.
+    has_read_majority: bool,
     /// The size of the collection, which the batch rewrites once.
     entries: usize,
     /// The timer of the current read or write.
@@ -77,6 +79,7 @@ impl Converge {
             batch,
             queue,
             is_applied: false,
+            has_read_majority: false,
             entries: 0,
             wake: deadline,
             deadline,
@@ -243,6 +246,7 @@ impl Converge {
         if get.lacks_memory() {
             return (next.0, self.fail(cx, view, &cx.busy(BusyCause::Memory)));
         }
+        self.has_read_majority = get.has_read_majority(view);
         let (read, failure) = get.into_read();
         self.entries = read.as_ref().map_or(0, |(record, _)| record.entries().len());
         match &failure {
@@ -313,11 +317,13 @@ impl Converge {
             .iter()
             .enumerate()
             .filter_map(|(at, waiter)| Some((at, waiter.late(cx, cx.cluster_time)?)));
+        // An update that has given up the order can still reach a majority, and then it counts as part of the order.
+        let is_ordered = view.state().has_epochs() && view.state().is_ordered(self.row.bucket());
         let batch = UpdateBatch {
             updates,
             arrived: arrivals.max().unwrap_or(cx.cluster_time),
             late: late.collect(),
-            confirms_put: self.fence.is_some()
+            confirms_put: (self.fence.is_some() || (is_ordered && self.has_read_majority))
                 && read_failure.is_none()
                 && read.as_ref().is_some_and(|(record, _)| view.is_from_own_site(record)),
             takeover: first.takeover(cx),
