@@ -347,7 +347,11 @@ fn vote(store: &impl StoreView, row: &Row, motion: Motion) -> Done {
 }
 
 fn outranking(held: &Record, incoming: &Record) -> Option<Stamp> {
-    held.lww_stamp().max(held.pending_stamp()).filter(|&stamp| Some(stamp) > incoming.lww_stamp())
+    let highest =
+        held.lww_stamp().max(held.pending_stamp()).filter(|&stamp| Some(stamp) > incoming.lww_stamp())?;
+    // Consensus dates its stamps back, but a late put has to learn how much later that write was (rule P22).
+    let decided = held.clock.entries().find(|(dot, _)| dot.actor == Actor::CONSENSUS);
+    Some(decided.map_or(highest, |(_, at)| highest.max(Stamp::at(at))))
 }
 
 fn repair(
