@@ -74,8 +74,8 @@ struct Slot {
     key: u64,
     /// Of the blind puts that have succeeded.
     put: Instant,
-    /// Of the updates that have begun, unless they only add.
-    update: Instant,
+    /// Of the puts and updates that have begun, unless they only add.
+    begun: Instant,
     /// Of those that set fields. A record does not show whether a field's number was set or incremented.
     fields_set: Instant,
 }
@@ -86,7 +86,7 @@ impl Slot {
         let increments_field = update.operations.iter().any(|operation| {
             matches!(operation, Operation::IncrementField(..) | Operation::IncrementFieldFloat(..))
         });
-        let latest = self.put.max(self.update);
+        let latest = self.put.max(self.begun);
         if increments_field { latest.max(self.fields_set) } else { latest }
     }
 }
@@ -102,11 +102,17 @@ impl RecentWrites {
         }
     }
 
+    pub(super) fn put_began(&mut self, row: &Row, arrival: Arrival) {
+        if let Some(slot) = self.claim(row) {
+            slot.begun = slot.begun.max(arrival.began());
+        }
+    }
+
     pub(super) fn update_began(&mut self, row: &Row, update: &Update, arrival: Arrival) {
         let sets_fields = |operation: &Operation| matches!(operation, Operation::SetFields(_));
         if update.may_write() && !is_additive(update) {
             if let Some(slot) = self.claim(row) {
-                slot.update = slot.update.max(arrival.began());
+                slot.begun = slot.begun.max(arrival.began());
             }
         } else if update.operations.iter().any(sets_fields)
             && let Some(slot) = self.claim(row)

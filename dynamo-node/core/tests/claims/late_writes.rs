@@ -278,6 +278,20 @@ fn a_conditional_write_outranks_an_earlier_put_that_it_has_missed() {
 }
 
 #[test]
+fn a_delayed_increment_does_not_follow_a_later_put_that_is_still_running() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    write(&mut fixture, a, &set("1"));
+    let delayed = receive(&mut fixture, &INCR);
+    fixture.run_for(600);
+    fixture.delay_links(&[[a, b], [a, c]], 8);
+    let Received(mut retries, _) = receive(&mut fixture, &set("100"));
+    let later = fixture.begin(4_000, a, None, retries.request(4_000).verb);
+    let result = complete(&mut fixture, a, delayed);
+    fixture.await_reply(later).unwrap();
+    assert_eq!(fixture.get(b, KEY), ["100"], "{result:?}");
+}
+
+#[test]
 fn an_interrupted_put_does_not_reset_later_increments() {
     let (mut fixture, [a, b, c, d]) = cluster();
     // The next coordinator has counted before.

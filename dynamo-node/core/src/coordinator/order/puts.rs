@@ -12,6 +12,7 @@ use crate::coordinator::Coordinator;
 use crate::coordinator::deadline::deadline_of;
 use crate::coordinator::dispatch::Holds;
 use crate::coordinator::forward::put_of;
+use crate::coordinator::overtaking::Arrival;
 use crate::coordinator::put::Ending;
 use crate::coordinator::settings::{Overrides, Settings};
 use crate::interface::message::{Body, Turn};
@@ -77,6 +78,7 @@ impl Coordinator {
                 cx.send(node, Body::Turn(Turn::Completed { row: row.clone(), put: request.id }));
             }
         }
+        self.recent_writes.put_began(&row, Arrival::of(cx, &request));
         let permit = self.permit(cx, view, &row);
         if permit.allows(Kind::Put, cx.now.monotonic) && self.is_free(&row, Kind::Put) {
             let fence = epoch_of(view, &row, permit.number());
