@@ -126,6 +126,11 @@ impl RecentWrites {
         self.slot_of(row).is_some_and(|slot| slot.put > arrival.cutoff())
     }
 
+    /// Whether a write that does not only add has arrived well after this one. In the key's queue, it may have passed it.
+    pub(super) fn has_later_write(&self, row: &Row, arrival: Arrival) -> bool {
+        self.slot_of(row).is_some_and(|slot| slot.put.max(slot.begun) > arrival.cutoff())
+    }
+
     /// The result of a write that must not run, because a later one has. A put that a later put would have replaced
     /// anyway succeeds.
     pub(super) fn result_of(

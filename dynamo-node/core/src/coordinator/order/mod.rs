@@ -166,7 +166,8 @@ impl Coordinator {
                 is_new: !self.order.is_held_since(view, row, retried_since),
                 fence,
                 forced_at: self.order.forced_at(view, row),
-                is_unbroken: self.order.is_held_since(view, row, waiter.arrival().cutoff()),
+                is_unbroken: self.order.is_held_since(view, row, waiter.arrival().cutoff())
+                    && !self.recent_writes.has_later_write(row, waiter.arrival()),
             };
         }
         self.enqueue(cx, view, row.clone(), waiters);
