@@ -284,7 +284,7 @@ fn a_delayed_increment_does_not_follow_a_later_put_that_is_still_running() {
     let delayed = receive(&mut fixture, &INCR);
     fixture.run_for(600);
     fixture.delay_links(&[[a, b], [a, c]], 8);
-    let Received(mut retries, _) = receive(&mut fixture, &set("100"));
+    let Received(retries, _) = receive(&mut fixture, &set("100"));
     let later = fixture.begin(4_000, a, None, retries.request(4_000).verb);
     let result = complete(&mut fixture, a, delayed);
     fixture.await_reply(later).unwrap();
