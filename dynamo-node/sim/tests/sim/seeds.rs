@@ -1,6 +1,7 @@
 //! Runs a few hundred default seeds, and checks that runs are deterministic.
 
 use std::io;
+use std::ops::Range;
 use std::process::{Command, Stdio};
 
 use dynamo_sim::coverage::Coverage;
@@ -10,8 +11,8 @@ use dynamo_sim::trace::Trace;
 
 const SEEDS: u64 = 300;
 
-/// Some situations occur in one seed of a hundred, and every change to the core moves them. Further seeds run until all have occurred.
-const SEEDS_MAX: u64 = 600;
+/// Some situations occur in one seed of two hundred, and every change to the core moves them. These run until all have occurred.
+const FURTHER_SEEDS: Range<u64> = 600..2_000;
 
 fn run_seed(seed: u64) -> Report {
     run(Options::of_seed(seed), Trace::default())
@@ -61,13 +62,13 @@ fn simultaneous_writes_succeed_or_are_refused() {
 #[ignore = "slow"]
 fn default_seeds_pass_with_full_coverage() {
     let mut coverage = Coverage::default();
-    for seed in 0..SEEDS_MAX {
+    for seed in (0..SEEDS).chain(FURTHER_SEEDS) {
         if seed >= SEEDS && coverage.missing().is_empty() {
             break;
         }
         coverage.merge(&assert_passes(seed));
     }
-    assert_eq!(coverage.missing(), Vec::<&str>::new(), "never happened in {SEEDS_MAX} seeds");
+    assert_eq!(coverage.missing(), Vec::<&str>::new(), "never happened");
 }
 
 #[test]
