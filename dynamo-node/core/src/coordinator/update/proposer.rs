@@ -157,7 +157,7 @@ impl Proposer {
             (Event::Fenced { successor: Some((number, node)), .. }, state)
                 if node == cx.me.node && self.fence().is_some_and(|own| own.number >= number) =>
             {
-                self.state = state
+                self.state = state;
             }
             // The next coordinator's plain writes may have missed a proposal, so its result no longer holds (rule P19).
             (Event::Fenced { is_replaced: true, .. }, _) => self.fail(cx, view, &unavailable(view), |_| true),
