@@ -36,6 +36,8 @@ def command_line(old: Path, new: Path) -> str:
             continue
         words = set(accepted_words(help_of(old, *command)))
         accepted = set(accepted_words(help_of(new, *command)))
+        # The usage line omits the values of optional flags, and a flag with free values names its fixed ones in its text.
+        accepted.update(re.findall(r"[<`]([\w-]+)[>`]", help_of(new, *command)))
         before.update(" ".join([*command, word]) for word in words if word in accepted or not is_announced(word))
         now.update(" ".join([*command, word]) for word in accepted)
     return require_all("flags, arguments, values and variables", before, now)
