@@ -27,6 +27,13 @@ fn begin(fixture: &mut Fixture, node: u64, key: &str, operation: Operation) -> C
     fixture.begin(4_000, node, None, Verb::Update(update))
 }
 
+fn stamped_put(fixture: &Fixture, value: &str) -> Request {
+    let put = Verb::Put(fixture.put_of(KEY, Some(value), &RequestOptions::default()));
+    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    request
+}
+
 fn finish(fixture: &mut Fixture, call: CallId) -> Result<Output, Failure> {
     Ok(updated(fixture.await_reply(call))?.results.remove(0).unwrap())
 }
@@ -301,9 +308,7 @@ fn a_put_from_a_slow_clock_outlasts_an_undecided_conditional_write() {
 #[test]
 fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
     let (mut fixture, [a, b, c, _]) = cluster();
-    let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));
-    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
-    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    let request = stamped_put(&fixture, "100");
     fixture.send(a, request.clone()).unwrap();
     fixture.stop(a);
     assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(101)));
@@ -314,9 +319,7 @@ fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
 #[test]
 fn a_put_that_an_update_has_only_reported_gets_no_second_round() {
     let (mut fixture, [a, b, ..]) = cluster();
-    let put = Verb::Put(fixture.put_of(KEY, Some("text"), &RequestOptions::default()));
-    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
-    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    let mut request = stamped_put(&fixture, "text");
     fixture.send(a, request.clone()).unwrap();
     let call = begin(&mut fixture, a, KEY, INCR);
     assert!(updated(fixture.await_reply(call)).unwrap().results[0].is_err());
@@ -332,9 +335,7 @@ fn a_put_that_an_update_has_only_reported_gets_no_second_round() {
 #[test]
 fn a_put_that_a_failed_condition_has_reported_after_a_takeover_gets_no_second_round() {
     let (mut fixture, [a, b, c, _]) = cluster();
-    let put = Verb::Put(fixture.put_of(KEY, Some("text"), &RequestOptions::default()));
-    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
-    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    let mut request = stamped_put(&fixture, "text");
     fixture.send(a, request.clone()).unwrap();
     fixture.stop(a);
     let create = Operation::Set {
@@ -355,9 +356,7 @@ fn a_put_that_a_failed_condition_has_reported_after_a_takeover_gets_no_second_ro
 #[test]
 fn a_coordinator_that_has_missed_a_deleted_put_does_not_bring_it_back() {
     let (mut fixture, [a, b, c, _]) = cluster();
-    let put = Verb::Put(fixture.put_of(KEY, Some("token"), &RequestOptions::default()));
-    let mut request = Request::new(RequestId(u128::from(u64::MAX)), fixture.now_ms, 4_000, put);
-    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    let mut request = stamped_put(&fixture, "token");
     fixture.lose(a, b);
     fixture.send(a, request.clone()).unwrap();
     assert_eq!(exact(&mut fixture, a, Operation::Delete), Ok(Output::Flag(true)));
