@@ -36,8 +36,7 @@ def command_line(old: Path, new: Path) -> str:
             continue
         words = set(accepted_words(help_of(old, *command)))
         accepted = set(accepted_words(help_of(new, *command)))
-        # The usage line omits the values of optional flags, and a flag with free values names its fixed ones in its text.
-        accepted.update(re.findall(r"[<`]([\w-]+)[>`]", help_of(new, *command)))
+        accepted.update(option_values(help_of(new, *command)))
         before.update(" ".join([*command, word]) for word in words if word in accepted or not is_announced(word))
         now.update(" ".join([*command, word]) for word in accepted)
     return require_all("flags, arguments, values and variables", before, now)
@@ -65,6 +64,13 @@ def commands_from(programs: Path, *command: str) -> Iterator[Command]:
             yield from commands_from(programs, *command, name)
     for aliases in re.findall(r"\[alias(?:es)?:([^\]]+)\]", listed):
         yield from ((*command, alias.strip()) for alias in aliases.split(","))
+
+
+def option_values(help_text: str) -> Iterator[str]:
+    """The usage line omits the value names of optional flags, and a flag that also takes free text lists no values."""
+    for name, summary in re.findall(r"(?m)^ +(?:-\w, )?--[\w-]+ <([A-Z_-]+)>\n(.*)", help_text):
+        yield name
+        yield from re.findall(r": `([\w-]+)`, or ", summary)
 
 
 def accepted_words(help_text: str) -> Iterator[str]:
