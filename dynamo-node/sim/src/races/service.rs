@@ -28,17 +28,12 @@ pub(super) fn judge(
     // A linearizable bucket refuses a put with a stale context.
     let has_context = matches!(entry.command, Command::Put { read: Some(_), .. });
     let may_be_overtaken = matches!(failure, Failure::Overtaken { .. } | Failure::OutcomeUnknown { .. });
-    let seems_overtaken = match failure {
-        // Its first round was stored.
-        Failure::OutcomeUnknown { needed, reached } => reached >= needed,
-        _ => matches!(failure, Failure::Overtaken { .. }),
-    };
     match failure {
         _ if may_be_overtaken && is_overtaken && outage.is_some() && !may_be_interrupted => {
             world.coverage.count("put beside an outage was overtaken by an update");
             None
         }
-        _ if seems_overtaken && took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
+        Failure::Overtaken { .. } if took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
             world.coverage.count("late write failed because of a wrong clock");
             None
         }
@@ -51,9 +46,8 @@ pub(super) fn judge(
         }
         _ if may_be_interrupted && failure.outcome() == Outcome::Unknown => {
             world.coverage.count("update beside an outage had an unknown outcome");
-            // A node that is back before then may have a queue.
-            let is_lasting = |outage: Outage| outage.is_total() && outage.for_us >= INTERRUPTED_MAX_US;
-            let max_us = if outage.is_some_and(is_lasting) { INTERRUPTED_MAX_US } else { QUEUED_MAX_US };
+            let max_us =
+                if outage.is_some_and(Outage::is_total) { INTERRUPTED_MAX_US } else { QUEUED_MAX_US };
             let is_masked = outage.is_some_and(|outage| outage.is_masked);
             (took_us > max_us && !is_masked).then_some((Check::UpdateLatency, what))
         }
