@@ -2,7 +2,7 @@
 
 use dynamo_types::map::ConflictPolicy;
 
-use super::{Content, Record, Sibling};
+use super::{Content, Record, Sibling, Typed};
 use crate::time::Timestamp;
 use crate::version::superseded::PLACEHOLDER_ID;
 use crate::version::{Actor, Dot, Stamp};
@@ -88,9 +88,11 @@ impl Record {
 
     pub(super) fn remove_siblings(&mut self, is_removed: impl Fn(&Sibling) -> bool) {
         let generation = self.superseded.next_generation();
+        // No reader has seen a hidden put, so it still needs its second round (rule P5).
+        let is_hidden = self.active_typed().is_some_and(Typed::hides_base);
         for (&dot, sibling) in self.siblings.iter().filter(|(_, sibling)| is_removed(sibling)) {
             // Only a plain write can have a duplicate under another dot (rule P3).
-            if dot.actor != Actor::CONSENSUS {
+            if dot.actor != Actor::CONSENSUS && !(is_hidden && sibling.is_under_lww()) {
                 self.superseded.insert(sibling.request, generation);
             } else if !self.superseded.is_empty() {
                 self.superseded.insert(PLACEHOLDER_ID, generation);

@@ -125,3 +125,15 @@ fn concurrent_swaps_neither_add_up_nor_subtract_twice() {
     b.run_all(20, vec![swap("7")]);
     assert_eq!(healed(a, b, 30), "7");
 }
+
+#[test]
+fn a_put_that_a_swap_has_hidden_keeps_its_second_round() {
+    let [a, b] = &mut sites(vec![Increment(3)]);
+    b.put(10, Some("14"), None, false);
+    let put = b.record.siblings.values().next().unwrap().request;
+    a.run_all(20, vec![swap("5")]);
+    assert_eq!(healed(a, b, 30), "5");
+    let mut record = (*a.record).clone();
+    record.reset_to(record.typed.as_ref().unwrap().latest().unwrap());
+    assert!(!record.knows(put));
+}

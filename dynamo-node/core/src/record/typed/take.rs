@@ -7,7 +7,7 @@ use dynamo_types::wire::update::{Contents, Operation, Precondition, SetCondition
 use serde::{Deserialize, Serialize};
 
 use super::super::{Losses, Record};
-use super::{Author, Item, Typed};
+use super::{Author, Entry, Item, Typed};
 use crate::record::update::{Change, number};
 use crate::time::Timestamp;
 use crate::version::{Dot, Stamp};
@@ -81,15 +81,24 @@ impl Typed {
         offsets.dedup_by_key(|offset| offset.dot.actor);
     }
 
+    /// Whether the new value of a GETSET takes the place of the base.
+    pub(in crate::record) fn hides_base(&self) -> bool {
+        let is_start = |entry| matches!(self.offset_of(entry), Some(Kind::Start(_)));
+        self.entries.iter().any(is_start)
+    }
+
+    fn offset_of(&self, entry: &Entry) -> Option<Kind> {
+        let applies = |offset: &&Offset| (offset.dot.actor, offset.stamp) == (entry.dot.actor, entry.stamp);
+        self.cross_site.offsets.iter().find(applies).map(|offset| offset.kind)
+    }
+
     /// The value of the counter with this base. `None` without totals.
     pub(super) fn count(&self, base: i64) -> Option<i128> {
         let mut sum = None;
         let mut start = None;
         for entry in &self.entries {
             let Item::Total(mut total) = entry.item else { break };
-            let applies =
-                |offset: &&Offset| (offset.dot.actor, offset.stamp) == (entry.dot.actor, entry.stamp);
-            match self.cross_site.offsets.iter().find(applies).map(|offset| offset.kind) {
+            match self.offset_of(entry) {
                 Some(Kind::Start(value)) => start = start.max(Some((entry.stamp, value))),
                 Some(Kind::Taken(taken)) => total = total.saturating_sub(taken),
                 None => {}
