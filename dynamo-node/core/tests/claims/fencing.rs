@@ -227,6 +227,57 @@ fn a_coordinator_that_is_steadily_a_little_slow_keeps_its_puts() {
 }
 
 #[test]
+fn a_coordinator_is_not_fenced_for_a_delay_that_has_ended() {
+    for is_put in [true, false] {
+        let (mut fixture, [a, b, ..]) = cluster();
+        (0..18_000).for_each(|_| fixture.advance(1));
+        fixture.delay_links(&[[a, b]], 600);
+        (0..3_000).for_each(|_| fixture.advance(1));
+        fixture.set_delay(0);
+        (0..2_000).for_each(|_| fixture.advance(1));
+        exact(&mut fixture, a, INCR).unwrap();
+        fixture.is_lost = |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_));
+        let running = begin(&mut fixture, a, KEY, INCR);
+        fixture.is_lost = |_| false;
+        let next = if is_put {
+            let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));
+            fixture.begin(4_000, b, None, put)
+        } else {
+            begin(&mut fixture, b, KEY, INCR)
+        };
+        for call in [running, next] {
+            time(&mut fixture, call).1.unwrap();
+        }
+    }
+}
+
+#[test]
+fn an_update_waits_for_a_coordinator_whose_delay_has_ended() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    (0..18_000).for_each(|_| fixture.advance(1));
+    // The delay has to meet a probe.
+    let probes = |fixture: &Fixture| {
+        let from_b = fixture.delivered.iter().filter(|sent| (sent.from, sent.to) == (NodeId(b), NodeId(a)));
+        from_b.filter(|sent| matches!(sent.body, Body::Probe(_))).count()
+    };
+    fixture.delivered.clear();
+    while probes(&fixture) == 0 {
+        fixture.advance(1);
+    }
+    (10..fixture.config.ping_interval_ms).for_each(|_| fixture.advance(1));
+    exact(&mut fixture, b, INCR).unwrap();
+    fixture.is_lost = |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_));
+    let call = begin(&mut fixture, b, KEY, INCR);
+    fixture.delay_links(&[[a, b], [a, c], [a, d]], 260);
+    (0..140).for_each(|_| fixture.advance(1));
+    fixture.set_delay(0);
+    (0..760).for_each(|_| fixture.advance(1));
+    assert!(fixture.status(b).peers.iter().any(|peer| peer.node == NodeId(a) && peer.outlier.is_some()));
+    fixture.is_lost = |_| false;
+    time(&mut fixture, call).1.unwrap();
+}
+
+#[test]
 fn a_restarted_owner_does_not_fence_its_substitute_before_they_connect() {
     let (mut fixture, [a, b, c, _]) = cluster();
     fixture.stop(a);

@@ -326,8 +326,8 @@ impl Tenure {
         takeover: Takeover,
     ) -> bool {
         let is_late = cx.now.monotonic.since_ms(takeover.began) >= handover_ms(view);
-        let has_failed =
-            |node| silence.is_absent(node) || (is_late && view.members.responses.is_lagging(node));
+        let is_lagging = |node| view.members.responses.is_still_lagging(node, cx.now.monotonic);
+        let has_failed = |node| silence.is_absent(node) || (is_late && is_lagging(node));
         self.awaited(cx, view).next().is_some() && self.awaited(cx, view).all(has_failed)
     }
 
@@ -357,7 +357,7 @@ pub(super) fn handover_ms(view: View<'_>) -> u64 {
 /// Updates outlast a brief stall of their coordinator's disk.
 fn has_lasting_fault(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
     let responses = &view.members.responses;
-    responses.is_lagging(node)
+    responses.is_still_lagging(node, cx.now.monotonic)
         && responses
             .outlier(node, cx.now.monotonic)
             .is_some_and(|outlier| outlier.since_ms >= cx.config.suspect_after_ms)

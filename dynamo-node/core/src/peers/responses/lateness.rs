@@ -19,6 +19,9 @@ const LAGGING_MS: u64 = 150;
 /// After this much lateness, it is lagging for as long as it is an outlier.
 const PERSISTENT_MS: u64 = 1_000;
 
+/// An outlier that has been on time for this long is probably well again, although it keeps its verdict.
+const RECOVERED_MS: u64 = 500;
+
 /// A delay, and what it is compared with.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Delay {
@@ -68,6 +71,10 @@ impl Lateness {
     pub(super) fn is_lagging(&self) -> bool {
         self.episode
             .is_some_and(|episode| self.judged < self.lagging_until || episode.late_ms >= PERSISTENT_MS)
+    }
+
+    pub(super) fn has_recovered(&self, now: Instant) -> bool {
+        self.is_outlier() && now.since_ms(self.last_late) >= RECOVERED_MS
     }
 
     /// Whether the node has been late recently, even within the tolerance.

@@ -71,6 +71,16 @@ impl Responses {
             || self.reported.contains(&OutlierReport { node, is_lagging: true })
     }
 
+    /// Whether a node lags now, and not only by a verdict that outlasts its fault.
+    pub(crate) fn is_still_lagging(&self, node: NodeId, now: Instant) -> bool {
+        self.is_lagging(node) && !self.has_recovered(node, now)
+    }
+
+    /// Whether a node that is still judged an outlier has been on time for a while.
+    pub(crate) fn has_recovered(&self, node: NodeId, now: Instant) -> bool {
+        self.records.get(&node).is_some_and(|record| record.lateness.has_recovered(now))
+    }
+
     pub(super) fn is_overdue(&self, node: NodeId) -> bool {
         self.records.get(&node).is_some_and(|record| record.is_overdue)
     }
