@@ -52,6 +52,8 @@ pub(crate) struct ServerContext {
     pub(crate) metadata: watch::Sender<Option<Arc<ClusterMetadata>>>,
     /// Cluster time minus this machine's wall clock, in milliseconds.
     pub(crate) clock_correction_ms: AtomicI64,
+    /// Whether the checks after the start have ended, so that the correction can be relied on.
+    pub(crate) has_checked_clock: AtomicBool,
     /// The round-trip time to the farthest member; zero if quorums stay on a LAN.
     pub(crate) farthest_rtt_ms: AtomicU64,
     /// Requests that were refused before the core saw them.
@@ -84,6 +86,7 @@ impl ServerContext {
             state_version: AtomicU64::new(0),
             metadata,
             clock_correction_ms: AtomicI64::new(0),
+            has_checked_clock: AtomicBool::new(false),
             farthest_rtt_ms: AtomicU64::new(0),
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),

@@ -10,11 +10,12 @@ mod reporting;
 mod worker;
 
 use std::collections::HashMap;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::Ordering::{Relaxed, Release};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use dynamo_core::ids::CallId;
+use dynamo_core::interface::effect::Service;
 use dynamo_core::interface::effect::{Effect, Effects, Reply};
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::load::Load;
@@ -248,6 +249,9 @@ impl Runtime {
         }
         let correction_ms = self.node.cluster_time(now).0.checked_signed_diff(now.wall.0);
         self.server.clock_correction_ms.store(correction_ms.unwrap_or(0), Relaxed);
+        if self.node.service() != Service::Checking {
+            self.server.has_checked_clock.store(true, Release);
+        }
         None
     }
 

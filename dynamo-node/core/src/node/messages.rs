@@ -252,8 +252,12 @@ impl Node {
                 let equal = self.anti_entropy.on_message(&mut cx, view, from, message, has_complete_copy);
                 self.on_exchanges_done(now, equal, effects);
             }
-            Body::AskClock(op) => cx.send(from, Body::Clock((op, now.wall))),
-            Body::Clock((op, wall)) => self.members.clocks.on_message(&cx, from, op, wall),
+            Body::AskClock(op) => {
+                cx.send(from, Body::Clock((op, now.wall, self.members.clocks.compared_time(now))));
+            }
+            Body::Clock((op, wall, compared)) => {
+                self.members.clocks.on_message(&cx, from, op, wall, compared);
+            }
             Body::Transfer(message) => self.on_transfer(now, from, message, effects),
             Body::Purge(message) => {
                 if let PurgeMessage::Delete { partition, .. } = message

@@ -85,7 +85,9 @@ impl Node {
 
     pub(super) fn update_service(&mut self, now: Now, effects: &mut Effects) {
         let Some(metadata) = &self.metadata else { return };
-        self.membership_check.take_if(|check| check.is_over(&metadata.state, self.me.node, now.monotonic));
+        let clocks = &self.members.clocks;
+        self.membership_check
+            .take_if(|check| check.is_over(&metadata.state, self.me.node, clocks, now.monotonic));
         let service = if self.members.rivals.have_removed_me() {
             Service::Suspended
         } else if self.membership_check.is_some() {

@@ -9,7 +9,8 @@ use dynamo_types::id::NodeId;
 use super::LivenessTable;
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::interface::message::Body;
+use crate::interface::message::{Body, ComparedTime};
+use crate::metadata::ClusterState;
 use crate::time::{Instant, Now, Timestamp};
 
 /// A clock this close to the median is not corrected. A sample with a longer round trip is discarded.
@@ -25,12 +26,24 @@ struct Peer {
     offset_ms: Option<i64>,
 }
 
+/// What supports this node's cluster time since its start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Basis {
+    #[default]
+    OwnClock,
+    /// The only known peer disagrees, and has compared its clock with others. This is the offset of its cluster time.
+    Borrowed(i64),
+    /// A peer has agreed, or enough are known to outvote this node.
+    Compared,
+}
+
 /// What is known of the other members' wall clocks.
 #[derive(Debug, Default)]
 pub(crate) struct Clocks {
     peers: BTreeMap<NodeId, Peer>,
     /// The offsets between which this node's clock would be a median. `None`: too few peers are known to outvote it.
     median_range: Option<(i64, i64)>,
+    basis: Basis,
     own_offset_ms: i64,
     next_round: Instant,
 }
@@ -38,13 +51,27 @@ pub(crate) struct Clocks {
 impl Clocks {
     /// The cluster time.
     pub(crate) fn read(&self, now: Now) -> Timestamp {
-        let Some((low, high)) = self.median_range else { return now.wall };
+        let (low, high) = match (self.median_range, self.basis) {
+            (Some(range), _) => range,
+            (None, Basis::Borrowed(offset_ms)) => (offset_ms, offset_ms),
+            (None, _) => return now.wall,
+        };
         let own = offset_ms(now.wall, now.monotonic);
         let correction = own.clamp(low, high).saturating_sub(own);
         if correction.unsigned_abs() <= TOLERANCE_MS {
             return now.wall;
         }
         Timestamp(now.wall.0.saturating_add_signed(correction))
+    }
+
+    /// Whether the cluster time rests on more than this node's clock, unless there is no other.
+    pub(crate) fn are_compared(&self, state: &ClusterState) -> bool {
+        self.basis != Basis::OwnClock || state.members.len() == 1
+    }
+
+    /// A borrowed time is not lent on, or two nodes could keep each other on it.
+    pub(crate) fn compared_time(&self, now: Now) -> ComparedTime {
+        ComparedTime((self.basis == Basis::Compared).then(|| self.read(now)))
     }
 
     /// Samples the peers that have waited longest. After a jump of this node's clock it samples all, since theirs may have jumped too.
@@ -71,13 +98,37 @@ impl Clocks {
         cx.send(node, Body::AskClock(op));
     }
 
-    pub(crate) fn on_message(&mut self, cx: &Context<'_>, from: NodeId, op: OpId, wall: Timestamp) {
-        let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.awaited == Some(op)) else { return };
+    pub(crate) fn on_message(
+        &mut self,
+        cx: &Context<'_>,
+        from: NodeId,
+        op: OpId,
+        wall: Timestamp,
+        compared: ComparedTime,
+    ) {
+        let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.awaited == Some(op)) else {
+            return;
+        };
         peer.awaited = None;
         let round_trip_ms = cx.now.monotonic.since_ms(peer.asked_at);
-        if round_trip_ms <= TOLERANCE_MS && !flaw!(cx.config, trusts_own_clock) {
-            peer.offset_ms = Some(offset_ms(wall, peer.asked_at.plus_ms(round_trip_ms / 2)));
-            self.update_median();
+        if flaw!(cx.config, trusts_own_clock) {
+            self.basis = Basis::Compared;
+            return;
+        }
+        if round_trip_ms > TOLERANCE_MS {
+            return;
+        }
+        let read_at = peer.asked_at.plus_ms(round_trip_ms / 2);
+        let offset = offset_ms(wall, read_at);
+        peer.offset_ms = Some(offset);
+        self.update_median();
+        let agrees = offset.abs_diff(offset_ms(cx.now.wall, cx.now.monotonic)) <= TOLERANCE_MS;
+        if agrees || self.median_range.is_some() {
+            self.basis = Basis::Compared;
+        } else if self.basis != Basis::Compared
+            && let Some(cluster_time) = compared.0
+        {
+            self.basis = Basis::Borrowed(offset_ms(cluster_time, read_at));
         }
     }
 

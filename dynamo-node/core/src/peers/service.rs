@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use dynamo_types::id::NodeId;
 
+use super::clocks::Clocks;
 use crate::metadata::ClusterState;
 use crate::time::Instant;
 
@@ -33,12 +34,13 @@ impl MembershipCheck {
         self.has_serving_peer |= is_serving;
     }
 
-    pub(crate) fn is_over(&self, state: &ClusterState, me: NodeId, now: Instant) -> bool {
+    /// A wrong clock would hide live values, so the check also waits for a comparison (rule P5).
+    pub(crate) fn is_over(&self, state: &ClusterState, me: NodeId, clocks: &Clocks, now: Instant) -> bool {
         let mut peers = state.members.keys().filter(|&&node| node != me && !state.is_lost(node));
         let voters = || state.voters().filter(|&voter| voter != me);
         let responded = voters().filter(|voter| self.responded.contains(voter)).count();
-        now >= self.expires_at
-            || peers.all(|peer| self.responded.contains(peer))
-            || (self.has_serving_peer && 2 * responded >= voters().count())
+        let is_member = peers.all(|peer| self.responded.contains(peer))
+            || (self.has_serving_peer && 2 * responded >= voters().count());
+        now >= self.expires_at || (is_member && clocks.are_compared(state))
     }
 }

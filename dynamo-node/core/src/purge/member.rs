@@ -36,7 +36,7 @@ pub(super) fn ask(
             let placed = is_known(view, partition).then(|| view.state().placed(partition))?;
             let is_owner = placed.next.is_none() && placed.readers().contains(&cx.me.node);
             if is_owner && placed.epoch == placement {
-                let query = StoreQuery::Agreed { partition, rows, wall: cx.now.wall };
+                let query = StoreQuery::Agreed { partition, rows, wall: cx.now.wall.min(cx.cluster_time) };
                 cx.query(query, Pending::Purge(PurgeStep::Agree { to: from, op, partition }));
             }
         }

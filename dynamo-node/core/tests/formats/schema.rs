@@ -331,6 +331,7 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
     fn deserialize_tuple<V: Visitor<'de>>(self, count: usize, visitor: V) -> Result<V::Value, TraceError> {
         let (mut part, schema) = self.part(&[], count);
         let value = visitor.visit_seq(&mut part);
+        part.parts.retain(|part| !part.is_empty());
         *schema = format!("({})", part.parts.join(", "));
         value
     }

@@ -5,7 +5,7 @@ mod update;
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::Ordering::{Acquire, Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -178,6 +178,13 @@ impl Backend {
     /// A number that is unique within this process.
     pub(super) fn next_number(&self) -> u64 {
         self.requests.fetch_add(1, Relaxed)
+    }
+
+    /// Waits after a start until clocks have been compared, for three seconds at most. Commands are dated before the core could hold them.
+    pub(super) async fn await_clock(&self) {
+        while !self.server.has_checked_clock.load(Acquire) && !self.server.is_stopping.load(Relaxed) {
+            sleep(Duration::from_millis(2)).await;
+        }
     }
 
     /// The cluster time, in milliseconds since the Unix epoch. Used for expiry and last-writer-wins.

@@ -89,6 +89,7 @@ impl Call {
         let name: Name = bucket.parse().map_err(|_| Failure::NoSuchBucket { name: bucket.to_owned() })?;
         caller.authorise(backend, access, &name)?;
         let query = Query::parse(query, parameters)?;
+        backend.await_clock().await;
         let bucket = backend.find_bucket(&name).await?;
         Ok(Self { backend: Arc::clone(backend), caller: caller.clone(), name, bucket, access, query })
     }

@@ -54,6 +54,7 @@ pub(in crate::gateway) async fn serve(
     backend: Arc<Backend>,
     caller: Caller,
 ) -> io::Result<()> {
+    backend.await_clock().await;
     let pool = &backend.memory.buffers;
     let mut connection = Connection {
         backend: &backend,

@@ -11,7 +11,7 @@ use dynamo_types::wire::update::{Contents, Operation, Precondition, Update, Vers
 
 use super::poll::Findings;
 use super::waiter::{Evaluated, Task, Waiter};
-use super::{needed, unknown};
+use super::{needed, unavailable, unknown};
 use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response, siblings_of};
 use crate::record::lineage::{self, NewVersion};
@@ -59,6 +59,10 @@ impl<'a> Draft<'a> {
         let clocks = if flaw!(cx.config, single_clock_expiry) { None } else { found.clocks };
         let (earliest, latest) = clocks.unwrap_or((cx.now.wall, cx.now.wall));
         let is_changed = record.remove_expired(earliest);
+        // A majority of one has no second clock.
+        if is_changed && needed(view) == 1 && !view.members.clocks.are_compared(view.state()) {
+            return Err(unavailable(view));
+        }
         Ok(Self {
             view,
             row: row.clone(),

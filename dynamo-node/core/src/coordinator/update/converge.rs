@@ -248,6 +248,12 @@ impl Converge {
         }
         self.has_read_majority = get.has_read_majority(view);
         let (read, failure) = get.into_read();
+        let seems_expired =
+            read.as_ref().and_then(|(record, _)| record.expires()).is_some_and(|at| at <= cx.cluster_time);
+        // The update would store that expiry, on the word of one clock (rule P5).
+        if seems_expired && !view.members.clocks.are_compared(view.state()) {
+            return (next.0, self.fail(cx, view, &unavailable(view)));
+        }
         self.entries = read.as_ref().map_or(0, |(record, _)| record.entries().len());
         match &failure {
             None => trace::note(cx, &mut self.batch, cx.me.node, RoundPhase::Read, || RoundStep::Majority),

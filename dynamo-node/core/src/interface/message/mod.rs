@@ -181,8 +181,8 @@ pub enum Body {
     Scanned((OpId, Result<Box<ScanBatch>, String>)),
     /// Requests the wall clock. Answered by [`Body::Clock`].
     AskClock(OpId),
-    /// The sender's own wall clock, uncorrected.
-    Clock((OpId, Timestamp)),
+    /// The sender's own wall clock, uncorrected, and its cluster time.
+    Clock((OpId, Timestamp, ComparedTime)),
     /// Requests the newest known metadata version. Answered by [`Body::Version`].
     AskVersion(OpId),
     /// The response to [`Body::AskVersion`].
@@ -201,6 +201,10 @@ pub enum Body {
     /// Rejects a read, write or vote for its epoch (rule P19).
     Fenced(#[serde(with = "MessageSince::<8>")] Fenced),
 }
+
+/// A node's cluster time, if it has compared its clock with others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ComparedTime(#[serde(with = "InfoSince::<8>")] pub Option<Timestamp>);
 
 /// Reports the delays that a probe does not meet itself.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,6 +5,7 @@ mod clocks;
 mod creating;
 mod deleting;
 mod order;
+mod restarted_clock;
 mod settings;
 mod stale;
 
