@@ -182,7 +182,7 @@ impl Engine {
             let used: BTreeSet<TableId> =
                 keyspace.tree.current_version().iter_tables().map(Table::id).collect();
             for table in tables.filter(|table| !used.contains(table)) {
-                match std::fs::remove_file(TableFiles::of(&keyspace.tree, &self.deleter.opens).path(table)) {
+                match std::fs::remove_file(TableFiles::of(&keyspace.tree).path(table)) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
                     _ => {}
                 }

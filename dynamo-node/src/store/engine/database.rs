@@ -7,7 +7,6 @@ use fjall::compaction::Leveled;
 use fjall::config::PartitioningPolicy;
 use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
 
-use super::open_counts::OpenCounts;
 use super::strategy::{WORKERS_TABLE_BYTES, workers_threshold};
 use super::throttle::{Throttle, ThrottleFactory};
 use super::writeback::TableFiles;
@@ -29,7 +28,6 @@ impl Database {
         cache_bytes: u64,
         workers: usize,
         throttle: &Arc<Throttle>,
-        opens: &Arc<OpenCounts>,
     ) -> EngineResult<Self> {
         let factories = Space::ALL
             .map(|_| Arc::new(ThrottleFactory { throttle: Arc::clone(throttle), files: OnceLock::new() }));
@@ -58,13 +56,10 @@ impl Database {
         let keyspaces = [objects?, hints?, index?];
 
         for (factory, keyspace) in factories.iter().zip(&keyspaces) {
-            factory.files.get_or_init(|| TableFiles::of(&keyspace.tree, opens));
+            factory.files.get_or_init(|| TableFiles::of(&keyspace.tree));
         }
-        let tables = keyspaces.iter().map(|keyspace| keyspace.path().join("tables"));
-        if let Err(error) = tables.chain([path.to_owned()]).try_for_each(|directory| opens.watch(&directory))
-        {
-            tracing::info!(%error, "cannot watch the store's files with inotify; deleting them may delay writes");
-        }
+        // fjall syncs the directory of a new keyspace, but not its name.
+        dynamo_files::sync_directory(&path.join("keyspaces"))?;
         Ok(Self { fjall, keyspaces })
     }
 

@@ -10,10 +10,10 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use super::open_counts::OpenCounts;
+use super::lease;
 
 /// With [`PAUSE`], this frees up to 130 MiB a second.
 const STEP_BYTES: u64 = 2 * 1024 * 1024;
@@ -27,7 +27,6 @@ const WAITING_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 const WAITING_FILES_MAX: usize = 64;
 
 pub(crate) struct Deleter {
-    pub(super) opens: Arc<OpenCounts>,
     files_max: usize,
     queue: Mutex<Queue>,
     changed: Condvar,
@@ -67,7 +66,6 @@ impl Deleter {
     /// Takes a small share of the descriptors that the engine may cache.
     pub(super) fn new(descriptors_max: usize) -> Self {
         Self {
-            opens: Arc::new(OpenCounts::new()),
             files_max: WAITING_FILES_MAX.min(descriptors_max / 8),
             queue: Mutex::default(),
             changed: Condvar::new(),
@@ -76,7 +74,6 @@ impl Deleter {
 
     /// Keeps a file open that the engine will delete. Adding it again does nothing.
     pub(super) fn add(&self, path: &Path) {
-        self.opens.update();
         let mut queue = self.lock();
         let is_new = queue.waiting.iter().all(|file| file.path != path);
         if queue.mode != Mode::Gradual || !is_new || queue.waiting.len() >= self.files_max {
@@ -139,7 +136,7 @@ impl Deleter {
         };
         drop(queue);
         // Otherwise the file is closed, and the kernel frees it when its last name and reader are gone.
-        let has_shrunk = self.is_unreachable(&file.file) && file.shrink().is_ok();
+        let has_shrunk = file.is_unreachable() && file.shrink().is_ok();
         if has_shrunk && file.bytes() > 0 {
             let mut queue = self.lock();
             if queue.mode == Mode::Gradual {
@@ -147,12 +144,6 @@ impl Deleter {
             }
         }
         true
-    }
-
-    /// Whether the file has no name, for example in a snapshot, and neither the engine nor another program has it open.
-    fn is_unreachable(&self, file: &File) -> bool {
-        let has_no_name = file.metadata().is_ok_and(|metadata| metadata.nlink() == 0);
-        has_no_name && self.opens.descriptors(file) == Some(1)
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue> {
@@ -163,6 +154,12 @@ impl Deleter {
 impl WaitingFile {
     fn bytes(&self) -> u64 {
         self.file.metadata().map_or(0, |metadata| metadata.len())
+    }
+
+    /// Whether the file has no name, for example in a snapshot, and neither the engine nor another program has it open.
+    fn is_unreachable(&self) -> bool {
+        let has_no_name = self.file.metadata().is_ok_and(|metadata| metadata.nlink() == 0);
+        has_no_name && lease::is_only_user(&self.file)
     }
 
     fn shrink(&mut self) -> io::Result<()> {
@@ -252,6 +249,29 @@ mod tests {
         deleted.filter_map(|link| Some(link.metadata().ok()?.len())).collect()
     }
 
+    /// What remains of a file after some steps. On a file system such as overlayfs, it is freed at once.
+    fn left_after(dir: &Path, whole: u64, steps: u64) -> Vec<u64> {
+        let has_leases = lease::sees_all_users(&File::open(dir).unwrap());
+        if has_leases { vec![whole - steps * STEP_BYTES] } else { Vec::new() }
+    }
+
+    #[test]
+    fn a_table_stays_whole_for_a_reader_after_a_snapshot_was_opened_twice() {
+        let dir = tempfile::tempdir().unwrap();
+        let (engine, table) = engine_with_table(dir.path());
+        let snapshot = dir.path().join("snapshot");
+        std::fs::hard_link(&table, &snapshot).unwrap();
+        let [first, second] = [(); 2].map(|()| File::open(&snapshot).unwrap());
+        drop(first);
+        let reader = File::open(&table).unwrap();
+        drop(second);
+        std::fs::remove_file(&snapshot).unwrap();
+        let whole = reader.metadata().unwrap().len();
+        compact(&engine, &table);
+        step(&engine);
+        assert_eq!(reader.metadata().unwrap().len(), whole);
+    }
+
     #[test]
     fn a_compacted_table_is_freed_in_steps() {
         let dir = tempfile::tempdir().unwrap();
@@ -260,7 +280,7 @@ mod tests {
         compact(&engine, &table);
         for steps in 1..=3 {
             step(&engine);
-            assert_eq!(held(dir.path()), [whole - steps * STEP_BYTES]);
+            assert_eq!(held(dir.path()), left_after(dir.path(), whole, steps));
         }
         step(&engine);
         assert_eq!(held(dir.path()).len(), 0);
@@ -308,7 +328,7 @@ mod tests {
         assert_eq!(scan.map(Result::unwrap).count(), 7 * 16);
     }
 
-    /// An engine whose active journal is its second. The first is older than the watch on its directory.
+    /// An engine whose active journal is its second.
     fn engine_with_journal(dir: &Path) -> (Engine, PathBuf) {
         let engine = Engine::open(dir, &StoreConfig::default()).unwrap();
         flush(&engine, 66);
@@ -326,7 +346,7 @@ mod tests {
         wait_until("the journal stays", || !journal.exists());
         let [whole] = held(dir.path())[..] else { panic!("the journal is not held") };
         step(&engine);
-        assert_eq!(held(dir.path()), [whole - STEP_BYTES]);
+        assert_eq!(held(dir.path()), left_after(dir.path(), whole, 1));
     }
 
     #[test]
@@ -341,12 +361,10 @@ mod tests {
 
     /// Creates and deletes sparse tables as the engine does.
     fn delete_tables(deleter: &Deleter, dir: &Path, count: usize, bytes: u64) {
-        deleter.opens.watch(dir).unwrap();
         for number in 0..count {
             let path = dir.join(format!("{bytes}-{number}"));
             let file = File::create(&path).unwrap();
             file.set_len(bytes).unwrap();
-            deleter.opens.update();
             drop(file);
             deleter.add(&path);
             deleter.add(&path);

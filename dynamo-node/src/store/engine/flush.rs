@@ -108,7 +108,7 @@ impl Progress<'_> {
         let tree = self.engine.tree(space);
         // After a crash a table must not have rows of a batch whose other rows the journal lacks.
         engine.sync()?;
-        let mut work = ThrottledWork::writing(&engine.throttle, TableFiles::of(tree, &engine.deleter.opens));
+        let mut work = ThrottledWork::writing(&engine.throttle, TableFiles::of(tree));
         let rows = newest(memtable).map(|row| {
             let row_bytes = row.key.user_key.len() + row.value.len();
             // The same accounting as the memtable's.

@@ -25,7 +25,7 @@
 //! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
 //! | `journal` | the batch format and its checksum |
 //! | `journal_gc` | the rule by which journals are deleted |
-//! | `deleter` | a file is created under its final name, and is opened once while it is written |
+//! | `deleter` | a deleted file is never opened again |
 //! | `live_files` | `Config::descriptor_table` and its keys; journals are numbered consecutively; reads work in a poisoned database |
 //! | `log_capture` | workers log fatal errors |
 //! | `store::recovery` | the paths `<N>.jnl` and `keyspaces/<id>`; journals are padded with zeros |
@@ -44,12 +44,11 @@ pub(super) mod flush;
 pub(super) mod inspect;
 pub(super) mod journal;
 mod journal_gc;
+mod lease;
 mod live_files;
 mod log_capture;
 pub(super) mod manifest;
 pub(super) mod migration;
-#[cfg_attr(not(target_os = "linux"), path = "no_open_counts.rs")]
-mod open_counts;
 mod options;
 mod partitioning;
 mod prefetch;
@@ -133,7 +132,7 @@ impl Engine {
         }
         let descriptors_max = super::files::cached_max();
         let deleter = Deleter::new(descriptors_max);
-        let database = Database::open(path, cache_bytes, workers, &throttle, &deleter.opens)?;
+        let database = Database::open(path, cache_bytes, workers, &throttle)?;
         Ok(Self {
             journal_gc: JournalGc::new(database.fjall.seqno()),
             journals: database.fjall.journal_count().into(),

@@ -5,11 +5,8 @@
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use lsm_tree::{AbstractTree, AnyTree, SequenceNumberCounter, TableId};
-
-use super::open_counts::OpenCounts;
 
 /// Locates a keyspace's table files. It does not hold the tree, because the tree's compaction filter holds
 /// it.
@@ -17,16 +14,15 @@ use super::open_counts::OpenCounts;
 pub(super) struct TableFiles {
     folder: PathBuf,
     ids: SequenceNumberCounter,
-    opens: Arc<OpenCounts>,
 }
 
 impl TableFiles {
-    pub(super) fn of(tree: &AnyTree, opens: &Arc<OpenCounts>) -> Self {
+    pub(super) fn of(tree: &AnyTree) -> Self {
         let ids = match tree {
             AnyTree::Standard(tree) => &tree.table_id_counter,
             AnyTree::Blob(tree) => &tree.index.table_id_counter,
         };
-        Self { folder: tree.tree_config().path.join("tables"), ids: ids.clone(), opens: Arc::clone(opens) }
+        Self { folder: tree.tree_config().path.join("tables"), ids: ids.clone() }
     }
 
     pub(super) fn path(&self, table: TableId) -> PathBuf {
@@ -63,8 +59,6 @@ impl Writeback {
 
     fn sync(&mut self) -> io::Result<()> {
         let end = self.files.ids.get();
-        // A new table must have its count before it is opened a second time.
-        self.files.opens.update();
         let new = (self.next..end).filter_map(|table| File::open(self.files.path(table)).ok());
         self.growing.extend(new.map(|file| (file, 0)));
         self.next = end;
