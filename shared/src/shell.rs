@@ -1,9 +1,17 @@
-//! POSIX shell quoting for suggested commands, so that a file name or key cannot break them or inject a
+//! Shell quoting for suggested commands, so that a file name or key cannot break them or inject a
 //! command.
 
-/// Quotes a string, if necessary, so that a shell treats it as a single argument.
+/// Quotes a string, if necessary, so that POSIX shells and fish treat it as a single argument. Fish interprets
+/// backslashes between single quotes, so they go outside.
 pub fn quoted(word: &str) -> String {
-    if is_plain(word) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    if is_plain(word) {
+        return word.to_owned();
+    }
+    let escape = |letter: char| match letter {
+        '\'' | '\\' => format!("'\\{letter}'"),
+        _ => letter.to_string(),
+    };
+    format!("'{}'", word.chars().map(escape).collect::<String>())
 }
 
 /// Escapes control characters, so that a terminal displays them instead of interpreting them.
@@ -30,6 +38,7 @@ mod tests {
     fn quoting_yields_a_single_argument() {
         assert_eq!(quoted("/etc/dynamo/staging.toml"), "/etc/dynamo/staging.toml");
         assert_eq!(quoted("/it's here; rm x"), r"'/it'\''s here; rm x'");
+        assert_eq!(quoted(r"k\';x"), r"'k'\\''\'';x'");
         assert_eq!(["", "-x", "=x", "~", "a b", "$x"].map(is_plain), [false; 6]);
     }
 }
