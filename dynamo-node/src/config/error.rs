@@ -53,7 +53,8 @@ impl ConfigError {
 }
 
 /// Example values for keys that have no default or are not numeric.
-const EXAMPLES: [(&str, &str); 14] = [
+const EXAMPLES: [(&str, &str); 15] = [
+    ("multi_key_transactions", "true"),
     ("listen", "\"127.0.0.1:7000\""),
     ("advertise", "\"10.0.0.1:7000\""),
     ("seeds", "[\"10.0.0.2:7000\", \"10.0.0.3:7000\"]"),

@@ -54,10 +54,12 @@ pub struct GatewayConfig {
     /// first write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<Name>,
-    /// Run a Redis transaction on several keys as a batch that is atomic per key only, and allow RENAME.
+    /// Whether a Redis transaction on several keys runs, as a batch that is atomic per key only. `false` also refuses RENAME.
     ///
-    /// Default `true`: many libraries send their batches this way. If disabled, such a transaction is rejected and writes nothing.
-    pub multi_key_transactions: bool,
+    /// Default: it runs if it has only reads, blind writes and TTL changes. One with a read-modify-write, or with a removal
+    /// from a set or hash, is rejected and writes nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub multi_key_transactions: Option<bool>,
     /// Maximum connections per port. Further clients get 503 or a Redis error.
     ///
     /// Default 4,096: the limit is capped at a quarter of the open file limit, or less if that is under 4,096,
@@ -87,7 +89,7 @@ impl Default for GatewayConfig {
             anonymous_ping: false,
             optional: false,
             databases: Vec::new(),
-            multi_key_transactions: true,
+            multi_key_transactions: None,
             connections_max: 4_096,
             memory_bytes_max: 256 << 20,
             idle_ms: 600_000,
@@ -102,12 +104,14 @@ impl GatewayConfig {
         let mut services =
             vec![("the HTTP port", port(self.http_listen)), ("the Redis port", port(self.redis_listen))];
         if self.redis_listen.is_some() {
+            let updates = if self.multi_key_transactions == Some(true) { "allowed" } else { "refused" };
             services.extend([
                 (
                     dynamo_types::redis::DATABASES_SERVICE,
                     dynamo_types::redis::describe_databases(&self.databases),
                 ),
-                ("gateway.multi_key_transactions", self.multi_key_transactions.to_string()),
+                ("gateway.multi_key_transactions", (self.multi_key_transactions != Some(false)).to_string()),
+                ("a read-modify-write in a transaction on several keys", updates.to_owned()),
             ]);
         }
         services.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()

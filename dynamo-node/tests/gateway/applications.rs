@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_testkit::values::Values;
 use dynamo_testkit::{Cluster, Lab};
 
-use crate::fixture::{REDIS_PY, script};
+use crate::fixture::{REDIS_PY, allow_transactions, script};
 
 const HTTP_PAGE: &str = include_str!("../../../shared/docs/reference/http.md");
 
@@ -67,6 +67,7 @@ fn clients_of_other_languages_are_served() {
     let lab = Lab::new();
     lab.require(CLIENTS);
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    allow_transactions(&lab, &mut cluster);
     script(&lab, &cluster, "over_http");
     script(&lab, &cluster, "like_redis");
 
@@ -89,7 +90,9 @@ fn clients_of_other_languages_are_served() {
 fn random_commands_get_the_replies_of_redis() {
     let lab = Lab::new();
     lab.require("type python3 redis-cli redis-server");
-    script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "like_redis_random");
+    let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    allow_transactions(&lab, &mut cluster);
+    script(&lab, &cluster, "like_redis_random");
 }
 
 #[test]

@@ -24,3 +24,11 @@ pub(crate) fn configured(lab: &Lab, nodes: &str, settings: &str) -> Cluster {
 pub(crate) fn with_metrics(lab: &Lab, nodes: &str) -> Cluster {
     configured(lab, nodes, &format!("[http]\nlisten = \"{}.1:9131\"\n[gateway]", own_network()))
 }
+
+/// Lets every node run any transaction on several keys, as Redis does.
+pub(crate) fn allow_transactions(lab: &Lab, cluster: &mut Cluster) {
+    for node in 1..=cluster.addresses().len() {
+        cluster.reconfigure(node, "[gateway]", "[gateway]\nmulti_key_transactions = true");
+    }
+    lab.await_health();
+}

@@ -24,3 +24,10 @@ fn a_setting_refuses_transactions_that_are_not_atomic() {
     lab.require(REDIS_PY);
     script(&lab, &configured(&lab, "1", "[gateway]\nmulti_key_transactions = false"), "one_key_only");
 }
+
+#[test]
+fn a_transfer_between_two_keys_is_refused_by_default() {
+    let lab = Lab::new();
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "several_keys");
+}

@@ -44,6 +44,7 @@ mod optimistic;
 mod reads;
 mod rename;
 mod route;
+mod scope;
 mod scripts;
 mod sentinel;
 mod server;

@@ -21,7 +21,7 @@ const ATTEMPTS_MAX: usize = 8;
 const TARGET_CONFLICTS_MAX: usize = 4;
 
 pub(super) fn check(database: &Database, args: &[Bytes]) -> Result<(), Error> {
-    if !database.backend.config.multi_key_transactions {
+    if database.backend.config.multi_key_transactions == Some(false) {
         return Err(Error::unsupported(
             "RENAME is not atomic, and is not supported while gateway.multi_key_transactions is false",
         ));

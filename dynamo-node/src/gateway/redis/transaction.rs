@@ -1,6 +1,5 @@
 //! The commands between `MULTI` and `EXEC`. None runs before `EXEC`, and none at all if one was refused.
 
-use std::slice;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -10,12 +9,13 @@ use tokio::time::Instant;
 
 use super::check::check;
 use super::codec::{BYTES_MAX, Error, Outcome, Prefix, Reply};
-use super::database::{Database, parse_key};
+use super::database::Database;
+use super::decoder;
 use super::exec::Plan;
+use super::scope::Scope;
 use super::session::{Session, selected};
-use super::table::{Command, Run};
-use super::watch::{Target, Watch, across_keys, is_written_since};
-use super::{decoder, eval};
+use super::table::Command;
+use super::watch::{Watch, across_keys, is_written_since};
 use crate::gateway::memory::{Charge, Exhausted, Pool};
 
 /// The approximate memory of the plan for each key of a command.
@@ -26,8 +26,7 @@ pub(super) struct Transaction {
     database: Arc<Database>,
     queued: Vec<(&'static Command, Vec<Bytes>)>,
     watch: Watch,
-    /// The only key, where the transaction has to be atomic.
-    target: Option<Target>,
+    scope: Scope,
     /// Accounts for the memory of all queued commands.
     charge: Charge,
     begun: Instant,
@@ -44,18 +43,18 @@ impl Transaction {
             Watch::Failed(error) => (None, Some(discarded(Some(error)))),
             Watch::Nothing | Watch::Changed => (None, None),
         };
-        Self { database, queued: Vec::new(), watch, target, charge, begun: Instant::now(), aborted }
+        let scope = Scope::new(target);
+        Self { database, queued: Vec::new(), watch, scope, charge, begun: Instant::now(), aborted }
     }
 
     /// The caller aborts the transaction if this fails.
     pub(super) fn queue(&mut self, command: &'static Command, arguments: Vec<Bytes>) -> Result<(), Error> {
         check(&self.database, command, &arguments)?;
-        let is_watching = matches!(self.watch, Watch::Key(..));
-        if (is_watching || !self.database.backend.config.multi_key_transactions)
-            && !self.stays_atomic(command, &arguments)?
-        {
-            return Err(if is_watching { across_keys() } else { not_atomic() });
+        self.scope.add(&self.database, command, &arguments)?;
+        if matches!(self.watch, Watch::Key(..)) && !self.scope.is_one_key() {
+            return Err(across_keys());
         }
+        self.scope.check(self.database.backend.config.multi_key_transactions)?;
         if command.name == "select" {
             self.database = selected(&self.database, &arguments)?;
         }
@@ -70,22 +69,6 @@ impl Transaction {
             self.queued.push((command, arguments));
         }
         Ok(())
-    }
-
-    fn stays_atomic(&mut self, command: &Command, arguments: &[Bytes]) -> Result<bool, Error> {
-        let keys: Vec<_> = match command.run {
-            Run::Session(_) => return Ok(command.name != "select"),
-            Run::Database(_) => return Ok(false),
-            Run::Script => eval::split(arguments)?.0.iter().take(1).collect(),
-            Run::Key(_) | Run::Keys(..) => command.keys(arguments).collect(),
-        };
-        for key in &keys {
-            let target = (self.database.number, parse_key(slice::from_ref(key))?);
-            if *self.target.get_or_insert_with(|| target.clone()) != target {
-                return Ok(false);
-            }
-        }
-        Ok(!keys.is_empty())
     }
 
     /// Frees the queue, and makes `EXEC` fail. Without a reason, the client has already received one.
@@ -140,12 +123,6 @@ pub(super) fn abort_at_limit(outcomes: &mut [Outcome]) -> bool {
         outcomes.fill(Err(error));
     }
     true
-}
-
-fn not_atomic() -> Error {
-    Error::unsupported(
-        "a transaction on more than one key is not supported while gateway.multi_key_transactions is false; use one for each key",
-    )
 }
 
 /// The reply to an `EXEC` that executes nothing.

@@ -86,7 +86,7 @@ def dogpile():
 
 
 def redis_py():
-    same(clients[0].pipeline().set("total", 0).incr("n").expire("n", 900).get("n").execute(), [True, 1, True, b"1"])
+    same(clients[0].pipeline(transaction=False).set("total", 0).incr("n").expire("n", 900).get("n").execute(), [True, 1, True, b"1"])
 
     def add_under_lock(number):
         client = clients[number % 2]

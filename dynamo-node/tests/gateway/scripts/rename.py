@@ -25,7 +25,7 @@ for number, (key, read) in enumerate(readers.items()):
     same((read(f"new-{key}"), other.type(f"new-{key}"), other.pexpiretime(f"new-{key}")), before)
     same(other.exists(key), 0)
 same(r.incr("new-counter"), 8)
-same(r.pipeline().hset("session", "user", "ada").rename("session", "login").hget("login", "user").execute(), [1, True, "ada"])
+same(r.pipeline(transaction=False).hset("session", "user", "ada").rename("session", "login").hget("login", "user").execute(), [1, True, "ada"])
 
 strict = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, decode_responses=True)
 assert "multi_key_transactions" in error_of(lambda: strict.rename("login", "refused"))

@@ -65,7 +65,7 @@ with ThreadPoolExecutor() as pool:
     for key in range(3):
         same(sum(pool.map(lambda site, key=key: patiently(lambda: site.setnx(key, 1)), [a, b])), 1)
 
-batch = a.pipeline().sadd("cart", "milk", "eggs").hset("user", "name", "Ada").incr("window").set("session", "ada").set("left", "bob")
+batch = a.pipeline(False).sadd("cart", "milk", "eggs").hset("user", "name", "Ada").incr("window").set("session", "ada").set("left", "bob")
 keys = ["cart", "user", "window", "session", "left"]
 for key in keys:
     batch.expire(key, TTL)
@@ -73,7 +73,7 @@ batch.execute()
 eventually(lambda: b.exists(*keys) == len(keys))
 
 shell(f"dynamo-node dev --dir '{CLUSTER}' cut b")
-same(a.pipeline().sadd("cart", "tea").srem("cart", "eggs").expire("cart", 900).persist("user").execute(), [1, 1, True, True])
+same(a.pipeline(False).sadd("cart", "tea").srem("cart", "eggs").expire("cart", 900).persist("user").execute(), [1, 1, True, True])
 same([a.delete("left"), *(a.expire("session", TTL) for _ in range(3))], [1, True, True, True])
 same([b.expire("session", 900), b.expire("left", 900)], [True, True])
 for node, site in [(1, a), (2, b)]:
@@ -83,7 +83,7 @@ for node, site in [(1, a), (2, b)]:
     assert "need every zone" in error_of(lambda site=site: site.setnx("lock", 1))
 
 eventually(lambda: b.exists("cart", "user", "window") + a.exists("session") == 0)
-same(b.pipeline().sadd("cart", "jam").expire("cart", 900).hset("user", "city", "London").incr("window").execute(), [1, True, 1, 1])
+same(b.pipeline(False).sadd("cart", "jam").expire("cart", 900).hset("user", "city", "London").incr("window").execute(), [1, True, 1, 1])
 same(b.smembers("cart"), {"jam"})
 
 shell(f"dynamo-node dev --dir '{CLUSTER}' heal")
