@@ -7,7 +7,7 @@ use hyper::HeaderMap;
 use hyper::header::{IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 
 use super::Call;
-use super::etag::{if_match, if_none_match, precondition_failed, with_etag};
+use super::etag::{if_match, if_none_match, is_malformed, precondition_failed, with_etag};
 use super::headers::list;
 use super::render::{CONTEXT, HttpResponse, Problem, json_response, with_context, written};
 
@@ -21,6 +21,8 @@ pub(super) fn preconditions(call: &Call, headers: &HeaderMap) -> Result<Vec<Prec
         return Ok(conditions);
     } else if is_empty(IF_MATCH) || is_empty(IF_NONE_MATCH) {
         "If-Match and If-None-Match must not be empty; send ETags or *"
+    } else if is_malformed(headers) {
+        "If-Match or If-None-Match is malformed, so nothing was written; send ETags of this key, or * without quotes"
     } else if headers.contains_key(CONTEXT) {
         "a conditional write replaces all siblings; omit Dynamo-Context"
     } else if call.query.w.or(call.query.r).is_some() {

@@ -44,6 +44,15 @@ pub(super) fn if_none_match(headers: &HeaderMap) -> Option<Precondition> {
     })
 }
 
+/// Whether a write must be refused for an element of these headers. An `If-None-Match` that names no version would
+/// always hold, whereas a well-formed tag of another server merely fails `If-Match`.
+pub(super) fn is_malformed(headers: &HeaderMap) -> bool {
+    let is_ours = |tag: &str| tag == "*" || !versions([tag].into_iter()).is_empty();
+    let is_quoted = |tag: &str| matches!(tag.trim_start_matches("W/").as_bytes(), [b'"', .., b'"']);
+    !list(headers, IF_NONE_MATCH).all(is_ours)
+        || !list(headers, IF_MATCH).all(|tag| is_ours(tag) || is_quoted(tag))
+}
+
 /// Whether `If-Match` is absent or satisfied.
 pub(super) fn is_expected(version: Version, headers: &HeaderMap) -> bool {
     if_match(headers).is_none_or(|condition| condition.holds(version))

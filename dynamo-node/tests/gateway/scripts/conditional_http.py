@@ -27,7 +27,7 @@ for bucket in ["default", "exact"]:
         CREATE,
         {"If-Match": '"other"'},
         {"If-Match": f"W/{tag}"},
-        {"If-None-Match": f'"other", W/{tag}'},
+        {"If-None-Match": f"W/{tag}"},
         {"If-Match": tag} | CREATE,
     ]:
         for method, body in [("PUT", b"lost"), ("DELETE", None)]:
