@@ -105,7 +105,11 @@ impl Subcommand for Put {
             time_to_live: self.ttl,
             timeout: Some(app.timeout()),
         };
-        let written = client.put(&self.place.bucket, &key, value, &options).await?;
+        let written = if update {
+            client.overwrite(bucket, &key, Some(value), &options).await?
+        } else {
+            client.put(bucket, &key, value, &options).await?
+        };
         let done = WriteReport::new("put", &self.place.bucket, &key, &written);
         done.report_and_save_context(&mut app.output, options.context.is_some(), context_file, &written)
     }

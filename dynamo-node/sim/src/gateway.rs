@@ -117,6 +117,7 @@ impl Sent {
                     durability: None,
                     time_to_live_ms: None,
                     ancestry: Ancestry::Context,
+                    protects_unseen: false,
                 });
             }
             Kind::Del => Operation::Delete,

@@ -241,6 +241,7 @@ impl Workload {
                     durability,
                     time_to_live_ms: *ttl_ms,
                     ancestry: Ancestry::Context,
+                    protects_unseen: false,
                 };
                 (OperationId::Write(write), Verb::Put(put))
             }

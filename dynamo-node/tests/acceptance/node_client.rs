@@ -64,6 +64,7 @@ impl NodeClient {
             durability: None,
             time_to_live_ms: None,
             ancestry: Ancestry::Context,
+            protects_unseen: false,
         };
         match self.ask(Verb::Put(put)).await? {
             Answer::Written(written) => Ok(written),

@@ -482,5 +482,6 @@ pub(crate) fn put(bucket: BucketId, of: &str, value: Option<&str>, context: Opti
         durability,
         time_to_live_ms,
         ancestry: Ancestry::Context,
+        protects_unseen: false,
     }
 }

@@ -12,16 +12,14 @@ use dynamo_types::key::{Key, Value};
 use dynamo_types::map::ClusterMap;
 use dynamo_types::token::Token;
 use dynamo_types::wire::client::{Ancestry, Got, Put, Written};
-use dynamo_types::wire::rpc::{
-    Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Options, Origin, Stamping, Verb,
-};
+use dynamo_types::wire::rpc::{Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Options, Stamping, Verb};
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use crate::client::{Client, keeps_siblings, outcome_unknown, request_id};
 use crate::clock::now_ms;
 use crate::error::ClientError;
-use crate::options::{GetOptions, PutOptions};
+use crate::options::{GetOptions, PutOptions, WriteMode};
 use crate::request::call::{Call, Completed, failed};
 
 /// A batch request is full once its values reach this size.
@@ -38,7 +36,7 @@ pub struct BatchWrite {
     pub value: Option<Value>,
     /// As for [`Client::put`]. The shortest timeout applies to the whole batch.
     pub options: PutOptions,
-    pub(crate) origin: Option<Origin>,
+    pub(crate) mode: WriteMode,
     pub(crate) needs_first_owner: bool,
     pub(crate) ancestry: Ancestry,
 }
@@ -51,7 +49,7 @@ impl BatchWrite {
             key,
             value,
             options,
-            origin: None,
+            mode: WriteMode::Protect,
             needs_first_owner: false,
             ancestry: Ancestry::Context,
         }
@@ -141,12 +139,14 @@ impl Client {
         let timeout = writes.iter().map(|write| write.options.timeout.unwrap_or(default)).min();
         let mut puts = Vec::new();
         let mut items = Vec::new();
-        for BatchWrite { bucket, key, value, options, origin, needs_first_owner, ancestry } in writes {
+        for BatchWrite { bucket, key, value, options, mode, needs_first_owner, ancestry } in writes {
             // A put without a context replaces a deletion only if its coordinator has seen it, so both go to the same one.
             let suits_any_owner = options.context.is_some() && !needs_first_owner;
             let put = self.build_put(&bucket, &key, value, &options).await;
-            let put =
-                put.and_then(|(_, put)| Ok((request_id()?, self.stamping(origin), Put { ancestry, ..put })));
+            let put = put.and_then(|(_, put)| {
+                let protects_unseen = put.protects_unseen && mode == WriteMode::Protect;
+                Ok((request_id()?, self.stamping(mode), Put { ancestry, protects_unseen, ..put }))
+            });
             items.push(put.as_ref().ok().map(|(id, stamping, put)| Routed {
                 token: Token::of(put.bucket, &key),
                 suits_any_owner,

@@ -16,12 +16,12 @@ use dynamo_types::suggest::near;
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::client::{Get, Got, Written};
-use dynamo_types::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
+use dynamo_types::wire::rpc::{Answer, Options, Stamping, Verb};
 use tokio::time::Instant;
 
 use crate::clock::{now_ms, now_us};
 use crate::error::ClientError;
-use crate::options::{DeleteOptions, GetOptions, PutOptions};
+use crate::options::{DeleteOptions, GetOptions, PutOptions, WriteMode};
 use crate::profile::{Profile, zone_from_environment};
 use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
 use crate::request::distance::Ranks;
@@ -194,8 +194,8 @@ impl Client {
 
     /// Writes a value, replacing the versions that [`PutOptions::context`] covers.
     ///
-    /// A linearizable bucket keeps no siblings. There, a put without a context replaces the value, and one with a
-    /// stale context fails: see [`ClientError::is_conflict`].
+    /// Last-writer-wins and linearizable buckets keep no siblings. There, a put without a context replaces the value. One with
+    /// a context needs a majority of the key's replicas, and fails if the context is stale: see [`ClientError::is_conflict`].
     ///
     /// After an error, [`ClientError::outcome`] says whether the write may have been applied.
     pub async fn put(
@@ -205,10 +205,12 @@ impl Client {
         value: Value,
         options: &PutOptions,
     ) -> Result<Written, ClientError> {
-        self.write(bucket, key, Some(value), options).await
+        self.write(bucket, key, Some(value), options, WriteMode::Protect).await
     }
 
-    /// Writes a tombstone that replaces the versions that [`DeleteOptions::context`] covers.
+    /// Deletes the versions that [`DeleteOptions::context`] covers, or else all that the key has now.
+    ///
+    /// Without a context, a bucket that keeps siblings is read first, and a concurrent write survives.
     pub async fn delete(
         &self,
         bucket: &Name,
@@ -217,27 +219,48 @@ impl Client {
     ) -> Result<Written, ClientError> {
         let DeleteOptions { context, w, strict, durability, timeout } = options.clone();
         let options = PutOptions { context, w, strict, durability, timeout, time_to_live: None };
-        self.write(bucket, key, None, &options).await
+        if options.context.is_none() && self.has_sibling_policy(bucket).await? {
+            let deadline = self.deadline(timeout);
+            let got = self.get_any(bucket, key, &GetOptions { r: None, strict, timeout }).await?;
+            let timeout = Some(deadline - Instant::now());
+            let seen = PutOptions { context: Some(got.context), timeout, ..options };
+            match self.write(bucket, key, None, &seen, WriteMode::Overwrite).await {
+                // The bucket is linearizable, and so needs no context.
+                Err(error) if error.is_conflict() => {}
+                result => return result,
+            }
+        }
+        self.write(bucket, key, None, &options, WriteMode::Protect).await
     }
 
-    async fn write(
+    /// Also true of a linearizable bucket, which the cluster map does not tell apart.
+    pub(crate) async fn has_sibling_policy(&self, bucket: &Name) -> Result<bool, ClientError> {
+        let (id, map) = self.bucket(bucket).await?;
+        Ok(keeps_siblings(&map, id, Stamping::Coordinator))
+    }
+
+    pub(crate) async fn write(
         &self,
         bucket: &Name,
         key: &Key,
         value: Option<Value>,
         options: &PutOptions,
+        mode: WriteMode,
     ) -> Result<Written, ClientError> {
         let deadline = self.deadline(options.timeout);
-        let (map, put) = self.build_put(bucket, key, value, options).await?;
+        let (map, mut put) = self.build_put(bucket, key, value, options).await?;
+        put.protects_unseen &= mode == WriteMode::Protect;
         let token = Token::of(put.bucket, key);
         let mut call = call(Verb::Put(put))?;
-        call.options.stamping = self.stamping(None);
+        call.options.stamping = self.stamping(mode);
         self.send_put(&map, token, Call { writes_at: Some(token), ..call }, deadline).await
     }
 
-    pub(crate) fn stamping(&self, origin: Option<Origin>) -> Stamping {
-        origin
-            .map_or_else(|| Stamping::At(self.inner.dispatcher.clock.correct(now_us())), Stamping::Backdated)
+    pub(crate) fn stamping(&self, mode: WriteMode) -> Stamping {
+        match mode {
+            WriteMode::Backdate(origin) => Stamping::Backdated(origin),
+            _ => Stamping::At(self.inner.dispatcher.clock.correct(now_us())),
+        }
     }
 
     /// Runs a put, with the second rounds or the pin that it needs.

@@ -131,8 +131,8 @@ impl ClientError {
         }
     }
 
-    /// Whether a concurrent change got there first, as when a write in a linearizable bucket has a stale
-    /// context. Nothing was written.
+    /// Whether a concurrent change got there first, as when a write has a stale context in a bucket that keeps
+    /// no siblings. Nothing was written.
     pub fn is_conflict(&self) -> bool {
         self.failure().is_some_and(|failure| failure.kind() == ErrorCode::Conflict)
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use dynamo_types::context::Context;
 use dynamo_types::level::Durability;
+use dynamo_types::wire::rpc::Origin;
 
 /// Options for [`Client::get`](crate::Client::get).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -19,7 +20,7 @@ pub struct GetOptions {
 /// Options for [`Client::put`](crate::Client::put).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PutOptions {
-    /// The context of an earlier get or put. Without it, existing values remain as siblings.
+    /// The context of an earlier get or put. Without it, existing values remain in a bucket that keeps siblings.
     pub context: Option<Context>,
     /// The write quorum.
     pub w: Option<u8>,
@@ -36,7 +37,7 @@ pub struct PutOptions {
 /// Options for [`Client::delete`](crate::Client::delete).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeleteOptions {
-    /// The context of an earlier get. Without it, existing values remain as siblings of the tombstone.
+    /// The context of an earlier get. Without it, all current versions are deleted.
     pub context: Option<Context>,
     /// The write quorum.
     pub w: Option<u8>,
@@ -63,4 +64,15 @@ impl Default for UpdateOptions {
     fn default() -> Self {
         Self { get: GetOptions::default(), put: PutOptions::default(), rounds_max: 8 }
     }
+}
+
+/// What a write does, under last-writer-wins, to a version that its context does not cover.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WriteMode {
+    /// It fails, if it has a context.
+    Protect,
+    /// It replaces that version too, and needs no majority.
+    Overwrite,
+    /// It has this timestamp, and so loses to a newer version.
+    Backdate(Origin),
 }

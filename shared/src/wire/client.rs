@@ -45,6 +45,10 @@ pub struct Put {
     /// What the value was derived from, for finding the [`Ancestor`] of a conflict.
     #[serde(with = "InfoSince::<8>")]
     pub ancestry: Ancestry,
+    /// Whether it fails with a conflict instead of replacing a write that its context does not cover. That takes
+    /// consensus in a last-writer-wins bucket, and makes no difference in any other.
+    #[serde(with = "InfoSince::<8>")]
+    pub protects_unseen: bool,
 }
 
 /// What the value of a [`Put`] was derived from.

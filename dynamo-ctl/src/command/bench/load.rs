@@ -10,7 +10,7 @@ use std::thread;
 use std::time::Instant;
 
 use bytes::Bytes;
-use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
+use dynamo_client::{Client, GetOptions, PutOptions};
 use dynamo_types::context::Context;
 use dynamo_types::key::Value;
 use dynamo_types::wire::client::Got;
@@ -109,9 +109,8 @@ impl Load {
         if got.siblings.iter().all(|sibling| sibling.value.is_none()) || self.is_foreign(number, &got) {
             return Ok(());
         }
-        let PutOptions { w, strict, durability, timeout, .. } = self.put.clone();
-        let options = DeleteOptions { context: Some(got.context), w, strict, durability, timeout };
-        self.client.delete(&self.bucket, &key, &options).await?;
+        let options = PutOptions { context: Some(got.context), time_to_live: None, ..self.put };
+        self.client.overwrite(&self.bucket, &key, None, &options).await?;
         Ok(())
     }
 
@@ -155,7 +154,7 @@ impl Load {
             got.context
         };
         let options = PutOptions { context: Some(context), ..self.put.clone() };
-        let written = self.client.put(&self.bucket, &key, value, &options).await;
+        let written = self.client.overwrite(&self.bucket, &key, Some(value), &options).await;
         // After a failure the key's state is unknown, so the next write has to read first.
         self.cache_context(number, written.as_ref().ok().and_then(|written| written.context.clone()));
         self.siblings.fetch_add(u64::from(written?.siblings > 1), Relaxed);

@@ -212,11 +212,13 @@ impl Delete {
         };
         let named: Vec<_> = keys.iter().map(|key| (bucket.clone(), key.clone())).collect();
         let mut outcomes = Vec::new();
-        let mut found = Vec::new();
+        let mut written_keys = Vec::new();
         let mut writes = Vec::new();
         let mut bytes = 0;
         // Under last-writer-wins a tombstone must rank just above what was read, or it would defeat a concurrent write.
         let origin = Origin::new(if policy == ConflictPolicy::Lww { 0 } else { now_ms() }, policy);
+        // A listed key may exist only across a network partition. It gets an ordinary tombstone, as over HTTP.
+        let deletes_missing = policy == ConflictPolicy::Lww && self.prefix.is_none() && !self.dry_run;
         for (key, got) in
             keys.iter().zip(client.get_any_batch(&named, &GetOptions { r: None, strict, timeout }).await)
         {
@@ -224,18 +226,19 @@ impl Delete {
             bytes += values().map(|value| value.len() as u64).sum::<u64>();
             match (values().count(), got) {
                 (_, Err(error)) => outcomes.push((key, Err(error))),
-                (0, _) => outcomes.push((key, Ok(Outcome::NotFound))),
+                (0, _) if !deletes_missing => outcomes.push((key, Ok(Outcome::NotFound))),
                 _ if self.dry_run => outcomes.push((key, Ok(Outcome::Deleted))),
-                (_, Ok(got)) => {
+                (values, Ok(got)) => {
                     let options = PutOptions { context: Some(got.context), ..options };
                     let write = BatchWrite::new(bucket.clone(), key.clone(), None, options);
-                    writes.push(write.with_origin(Some(origin)));
-                    found.push(key);
+                    writes.push(write.with_origin((values > 0).then_some(origin)));
+                    written_keys.push((key, values > 0));
                 }
             }
         }
-        for (key, written) in found.into_iter().zip(client.write_batch(writes).await) {
+        for ((key, is_found), written) in written_keys.into_iter().zip(client.write_batch(writes).await) {
             let outcome = match written {
+                Ok(_) if !is_found => Ok(Outcome::NotFound),
                 Err(error) if error.is_conflict() => Ok(Outcome::Kept),
                 // There is a context only if the tombstone is all that is left.
                 written => written.map(|written| written.context.map_or(Outcome::Kept, |_| Outcome::Deleted)),

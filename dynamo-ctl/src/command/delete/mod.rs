@@ -3,7 +3,7 @@
 mod bulk;
 mod selection;
 
-use dynamo_client::{DeleteOptions, GetOptions, Version};
+use dynamo_client::{Client, ConflictPolicy, DeleteOptions, GetOptions, PutOptions, Version};
 use dynamo_types::wire::update::Operation;
 
 use crate::app::consent::announce_key;
@@ -11,6 +11,7 @@ use crate::args::condition;
 use crate::args::data_args::{KeyLocation, Place, WriteArgs};
 use crate::args::key_list::ListFormat;
 use crate::bulk::throttle::Limits;
+use crate::cluster::buckets::known;
 use crate::data::read::not_found;
 use crate::data::write::{WriteReport, print_dry_run, write_if};
 use crate::prelude::*;
@@ -18,9 +19,13 @@ use crate::stdio::{self, ContextFile};
 
 /// Delete keys by name, prefix or list.
 ///
-/// Reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an
-/// earlier get returned. A concurrent write survives, and is reported on standard error. Exits 4 if the key
-/// does not exist, unless `--if-exists` is given. In a linearizable bucket, a concurrent write makes it exit 5.
+/// Reads the key and deletes the versions that it read. Exits 4 if the key does not exist, unless `--if-exists` is given. In a
+/// bucket that keeps siblings, a concurrent write survives, and is reported on standard error. In a linearizable bucket, it makes
+/// the command exit 5. In a last-writer-wins bucket, a named or listed key gets a tombstone even if it is not found, which removes
+/// a value that exists only across a network partition.
+///
+/// `--context-in` deletes the versions that an earlier get returned, and never a later one. In a last-writer-wins or
+/// linearizable bucket, it needs a majority of the key's replicas, and exits 5 if the key has changed since.
 ///
 /// `--if-match` checks and deletes atomically, and needs a majority of the key's replicas.
 ///
@@ -28,7 +33,7 @@ use crate::stdio::{self, ContextFile};
 /// the others are deleted, and it exits 4 unless `--if-exists` is given.
 ///
 /// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
-/// value written after its key was read survives, even under last-writer-wins. Missing keys are counted;
+/// value that replaces the one that was read survives, even under last-writer-wins. Missing keys are counted;
 /// a list exits 4 only if all are missing. Exits 3 if some keys failed; run the command again to retry them.
 /// With replicas per zone, it also exits 3 if writes from another site may not have arrived.
 ///
@@ -105,20 +110,16 @@ impl Subcommand for Delete {
         let client = app.client_for_writes(self.dry_run).await?;
         let strict = self.write.strictness.wanted();
         let timeout = Some(app.timeout());
-        let context = if given.is_some() || self.if_match.is_some() {
-            given
-        } else {
+        let is_given = given.is_some();
+        let WriteArgs { w, durability, .. } = self.write;
+        let mut options = PutOptions { context: given, w, strict, durability, timeout, time_to_live: None };
+        if !is_given && self.if_match.is_none() {
             let got = client.get_any(bucket, &key, &GetOptions { r: None, strict, timeout }).await?;
+            options.context = Some(got.context);
             if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
-                let absent = not_found(&key, bucket);
-                if !self.if_exists {
-                    return Err(absent.with_hint("use --if-exists to ignore missing keys").into());
-                }
-                app.output.note(&absent.error);
-                return Ok(Exit::Ok);
+                return self.delete_missing(app, &client, &key, &options).await;
             }
-            Some(got.context)
-        };
+        }
         if self.dry_run {
             let location = KeyLocation::of(&client, bucket, &key)?;
             return print_dry_run(&mut app.output, "delete", location, 0).map_err(Stop::from);
@@ -129,14 +130,39 @@ impl Subcommand for Delete {
             return write_if(app, &client, bucket, &key, version.into(), Operation::Delete, context_file)
                 .await;
         }
-        let options =
-            DeleteOptions { context, w: self.write.w, strict, durability: self.write.durability, timeout };
-        let written = client.delete(bucket, &key, &options).await?;
+        let written = if is_given {
+            let context = options.context;
+            client.delete(bucket, &key, &DeleteOptions { context, w, strict, durability, timeout }).await?
+        } else {
+            client.overwrite(bucket, &key, None, &options).await?
+        };
         WriteReport::new("delete", bucket, &key, &written).report_and_save_context(
             &mut app.output,
             true,
             context_file,
             &written,
         )
+    }
+}
+
+impl Delete {
+    /// Under last-writer-wins, a tombstone also removes a value that the read could not reach.
+    async fn delete_missing(
+        &self,
+        app: &mut App,
+        client: &Client,
+        key: &Key,
+        options: &PutOptions,
+    ) -> Result<Exit, Stop> {
+        let bucket = &self.place.bucket;
+        if known(&client.map(), bucket)?.1.conflict_policy == ConflictPolicy::Lww && !self.dry_run {
+            client.overwrite(bucket, key, None, options).await?;
+        }
+        let absent = not_found(key, bucket);
+        if !self.if_exists {
+            return Err(absent.with_hint("use --if-exists to ignore missing keys").into());
+        }
+        app.output.note(&absent.error);
+        Ok(Exit::Ok)
     }
 }

@@ -16,7 +16,7 @@ use super::order::POLL_MS;
 use super::resent::lacks_pin;
 use super::settings::{Overrides, Settings};
 use super::silence::Silence;
-use super::update::runs_in_rounds;
+use super::update::{is_conditional, runs_in_rounds};
 use super::{Event, Step};
 use crate::collections::small::NodeSet;
 use crate::context::{Caller, Context};
@@ -136,8 +136,7 @@ impl Forward {
 
     /// A conditional put can conflict with its own duplicate, and would then have an unknown outcome.
     fn is_conditional(&self, view: View<'_>) -> bool {
-        put_of(&self.request.verb)
-            .is_some_and(|put| put.context.is_some() && view.state().is_linearizable(put.bucket))
+        put_of(&self.request.verb).is_some_and(|put| is_conditional(view, put))
     }
 
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
@@ -203,7 +202,7 @@ impl Forward {
         let Verb::Put(put) = &self.request.verb else { return false };
         let overrides = Overrides { strict: put.strict, ..Overrides::default() };
         !self.asked.iter().chain(&self.candidates).any(|&node| view.members.is_up(node))
-            && !view.state().is_linearizable(put.bucket)
+            && !runs_in_rounds(view, &self.request.verb)
             && Settings::of(view.state(), put.bucket, overrides).is_ok_and(|settings| !settings.strict)
     }
 

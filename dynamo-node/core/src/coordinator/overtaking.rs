@@ -179,9 +179,9 @@ impl std::fmt::Debug for RecentWrites {
     }
 }
 
-/// Whether a put replaces anything, with its bucket's own quorum. Under last-writer-wins, a context is no condition.
+/// Whether a put replaces anything, with its bucket's own quorum.
 pub(super) fn is_blind(view: View<'_>, put: &Put) -> bool {
-    (put.context.is_none() || view.state().is_convergent(put.bucket))
+    (put.context.is_none() || (view.state().is_convergent(put.bucket) && !put.protects_unseen))
         && put.w.is_none()
         && put.strict.is_none()
         && put.durability.is_none()

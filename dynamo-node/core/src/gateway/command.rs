@@ -172,6 +172,7 @@ impl Mutation {
             durability: None,
             time_to_live_ms,
             ancestry: Ancestry::Context,
+            protects_unseen: false,
         }
     }
 }

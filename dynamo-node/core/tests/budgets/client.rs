@@ -127,6 +127,7 @@ impl Client {
                 durability: None,
                 time_to_live_ms: None,
                 ancestry: Ancestry::Context,
+                protects_unseen: false,
             }),
             Kind::Increment => {
                 Verb::Update(Update::new(bucket, key, vec![Operation::Increment(1)]).or_convergent())

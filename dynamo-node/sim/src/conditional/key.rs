@@ -159,6 +159,7 @@ impl KeyHistory {
                     durability: None,
                     time_to_live_ms: ttl_ms,
                     ancestry: Ancestry::Context,
+                    protects_unseen: false,
                 })
             }
             _ => {

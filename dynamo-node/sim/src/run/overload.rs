@@ -195,6 +195,7 @@ fn verb(kind: Kind, key: Key) -> Verb {
             durability: None,
             time_to_live_ms: None,
             ancestry: Ancestry::Context,
+            protects_unseen: false,
         }),
     }
 }

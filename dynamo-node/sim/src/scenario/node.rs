@@ -223,5 +223,6 @@ pub(super) fn put(bucket: BucketId, key: &str, value: Option<&str>, options: Req
         durability,
         time_to_live_ms: None,
         ancestry: Ancestry::Context,
+        protects_unseen: false,
     }
 }

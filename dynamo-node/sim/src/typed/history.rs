@@ -51,6 +51,7 @@ impl Command {
                     durability: None,
                     time_to_live_ms: ttl_ms,
                     ancestry: Ancestry::Context,
+                    protects_unseen: false,
                 })
             }
             Self::Update { operations, is_convergent, version } => {

@@ -90,6 +90,7 @@ impl Bucket {
             durability: None,
             time_to_live_ms: None,
             ancestry: Ancestry::Context,
+            protects_unseen: false,
         }
     }
 }

@@ -7,7 +7,7 @@ use hyper::header::{
 };
 use hyper::{HeaderMap, StatusCode};
 
-use super::render::Problem;
+use super::render::{CONTEXT, Problem};
 
 /// The elements of a comma-separated header, from all of its lines.
 pub(super) fn list(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &str> {
@@ -35,6 +35,16 @@ pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Problem> {
     if [IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE].iter().any(|name| headers.contains_key(name)) {
         return Err(Problem::malformed(
             "a condition applies to one key, so nothing was written; send it with PUT or DELETE",
+        ));
+    }
+    refuse_context(headers)
+}
+
+/// A context that is ignored would protect nothing.
+pub(super) fn refuse_context(headers: &HeaderMap) -> Result<(), Problem> {
+    if headers.contains_key(CONTEXT) {
+        return Err(Problem::malformed(
+            "only PUT and DELETE take Dynamo-Context, so nothing was written; omit it, and use If-Match to require a version",
         ));
     }
     Ok(())

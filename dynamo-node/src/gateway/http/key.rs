@@ -35,6 +35,7 @@ impl Call {
 
     /// A deletion without a context deletes what a read finds now. A linearizable bucket needs no read for that.
     pub(super) async fn write(&self, mut put: Put) -> Result<Written, Failure> {
+        put.protects_unseen = put.context.is_some();
         if put.value.is_none() && put.context.is_none() && !self.backend.is_linearizable(self.bucket) {
             let got = self.read(put.key.clone()).await?;
             self.backend.check_not_overtaken(&got)?;

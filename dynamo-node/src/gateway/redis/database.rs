@@ -12,7 +12,7 @@ use dynamo_types::id::{Name, RequestId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::redis::{DEFAULT_DATABASES, default_bucket};
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::Got;
+use dynamo_types::wire::client::{Got, Put};
 use dynamo_types::wire::types::DataType;
 use dynamo_types::wire::update::Version;
 use tokio::time::Instant;
@@ -207,6 +207,8 @@ impl Database {
         if got.is_none() && !matches!(command, Command::Set { .. }) {
             return Ok(None);
         }
+        // Without a read, a context is the client's own.
+        let protects_unseen = got.is_none() && matches!(command, Command::Set { context: Some(_), .. });
         let held = self.backend.memory.buffers.charge();
         held.set(got.map_or(0, Got::value_bytes));
         let bucket = self.bucket_to_write().await?;
@@ -219,8 +221,8 @@ impl Database {
         }
         let before = mutation.context.clone();
         let stamping = mutation.stamping;
-        let (id, written) =
-            self.backend.put_stamped(bucket, mutation.into_put(bucket.id, key.clone()), stamping).await?;
+        let put = Put { protects_unseen, ..mutation.into_put(bucket.id, key.clone()) };
+        let (id, written) = self.backend.put_stamped(bucket, put, stamping).await?;
         // A write with concurrent siblings returns no context, so identify it by its request id.
         Ok(Some(written.context.or_else(|| self.with_request(key, before.as_ref(), id))))
     }

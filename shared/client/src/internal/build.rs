@@ -55,6 +55,7 @@ impl Client {
             durability: options.durability,
             time_to_live_ms: options.time_to_live.map(in_ms),
             ancestry: Ancestry::Context,
+            protects_unseen: options.context.is_some(),
         };
         Ok((map, put))
     }

@@ -31,6 +31,7 @@ pub use crate::error::{Attempt, AttemptError};
 use crate::error::{Attempts, ClientError};
 pub use crate::host_port::is_written_well;
 use crate::merge::Merge;
+use crate::options::WriteMode;
 use crate::profile::{Profile, ProfileError, Profiles, parse_toml};
 pub use crate::request::call::{any_type, deadline_after};
 
@@ -74,9 +75,10 @@ impl Client {
 #[doc(hidden)]
 impl BatchWrite {
     /// Writes with this timestamp, as a restore does. Under last-writer-wins it then loses to newer writes.
+    /// Without one, it writes as [`Client::overwrite`] does.
     #[must_use]
     pub fn with_origin(self, origin: Option<Origin>) -> Self {
-        Self { origin, ..self }
+        Self { mode: origin.map_or(WriteMode::Overwrite, WriteMode::Backdate), ..self }
     }
 
     /// Says what the value was derived from, if not from the versions that its context covers.

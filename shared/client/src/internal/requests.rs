@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use dynamo_types::id::Name;
-use dynamo_types::key::Key;
+use dynamo_types::key::{Key, Value};
 use dynamo_types::token::Token;
-use dynamo_types::wire::client::Got;
+use dynamo_types::wire::client::{Got, Written};
 use dynamo_types::wire::rpc::{Answer, Options, Verb};
 use dynamo_types::wire::update::{Operation, Precondition, Updated};
 use tokio::time::Instant;
@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use crate::client::{Client, call, can_fail_over};
 use crate::conditional::ConditionalOptions;
 use crate::error::ClientError;
-use crate::options::GetOptions;
+use crate::options::{GetOptions, PutOptions, WriteMode};
 use crate::request::call::{Call, Completed, any_type};
 use crate::types::ConvergentOptions;
 
@@ -37,6 +37,18 @@ impl Client {
         options: &GetOptions,
     ) -> Vec<Result<Got, ClientError>> {
         self.read_batch(keys, options, any_type()).await
+    }
+
+    /// Writes or deletes with the context of the caller's own read. Under last-writer-wins that is no condition, so the write
+    /// needs no majority.
+    pub async fn overwrite(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        value: Option<Value>,
+        options: &PutOptions,
+    ) -> Result<Written, ClientError> {
+        self.write(bucket, key, value, options, WriteMode::Overwrite).await
     }
 
     /// Runs operations on one key atomically, if all conditions hold.

@@ -8,7 +8,7 @@ use dynamo_types::wire::update::{Contents, Operation, OperationError, Output};
 use super::{ConvergentOptions, TypedError};
 use crate::client::Client;
 use crate::error::{Attempts, ClientError};
-use crate::options::DeleteOptions;
+use crate::options::PutOptions;
 
 /// One key, and the options of every request for it.
 #[derive(Debug, Clone)]
@@ -49,8 +49,9 @@ impl Handle {
         let got = self.client.get_any(&self.bucket, &self.key, &self.options.for_get()).await?;
         decode(Contents::of(&got.siblings))?;
         let ConvergentOptions { w, strict, durability, timeout, .. } = self.options;
-        let options = DeleteOptions { context: Some(got.context), w, strict, durability, timeout };
-        self.client.delete(&self.bucket, &self.key, &options).await?;
+        let options =
+            PutOptions { context: Some(got.context), w, strict, durability, timeout, time_to_live: None };
+        self.client.overwrite(&self.bucket, &self.key, None, &options).await?;
         Ok(())
     }
 }

@@ -207,7 +207,7 @@ impl<'a> History<'a> {
             ..PutOptions::default()
         };
         let value = serde_json::to_string(record).expect("a record has only numbers");
-        self.client.put(&records, &key, value.into(), &options).await.map(drop)
+        self.client.overwrite(&records, &key, Some(value.into()), &options).await.map(drop)
     }
 
     fn existing<'t>(&self, targets: impl Iterator<Item = &'t Target>) -> BTreeMap<BucketId, Name> {

@@ -10,7 +10,7 @@ use crate::context::{Caller, Context};
 use crate::coordinator::deadline::is_abandoned;
 use crate::coordinator::forward::minting_fallbacks;
 use crate::coordinator::settings::Settings;
-use crate::coordinator::update::{convergent, copies_value, is_update};
+use crate::coordinator::update::{convergent, copies_value, runs_in_rounds};
 use crate::record::row::Row;
 use crate::ring::phase::majority_of;
 use crate::view::View;
@@ -54,7 +54,7 @@ fn candidates(view: View<'_>, row: &Row, verb: &Verb, gives_way: bool) -> Vec<No
     let is_sloppy = |quorums: Convergent| {
         Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
     };
-    let needs_votes = convergent.is_none() && (is_update(verb) || view.state().is_linearizable(row.bucket()));
+    let needs_votes = convergent.is_none() && runs_in_rounds(view, verb);
     let may_need_votes = matches!(verb, Verb::Update(update) if copies_value(update));
     let gives_way = gives_way || (may_need_votes && !view.may_propose(row));
     let is_fit = |&node: &NodeId| {

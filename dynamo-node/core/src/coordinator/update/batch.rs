@@ -219,8 +219,8 @@ impl<'a> Draft<'a> {
         };
         let is_redundant = write.content == Content::Tombstone && !self.record.is_visible(self.earliest);
         if is_stale && !is_redundant {
-            let reason = "the key has a version that this write has not read, and a linearizable bucket \
-                          keeps no siblings; nothing was written";
+            let reason = "the key has a version that this write has not read, and its bucket keeps no siblings; \
+                          nothing was written";
             return Err(Failure::Conflict { reason: reason.to_owned() });
         }
         if let Some(late) = self.late(cx, waiter)

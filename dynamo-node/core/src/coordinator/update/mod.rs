@@ -1,4 +1,4 @@
-//! Updates, and all requests in a linearizable bucket. They run by per-key consensus (rule P17) or converge (rule P18).
+//! Updates, conditional puts, and all requests in a linearizable bucket. They run by per-key consensus (rule P17) or converge (rule P18).
 //!
 //! The two kinds take turns on a key, so that neither misses the other's writes while one node coordinates both.
 //!
@@ -26,6 +26,7 @@ use std::collections::{BTreeMap, VecDeque};
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
+use dynamo_types::wire::client::Put;
 use dynamo_types::wire::rpc::{Request, Verb};
 use dynamo_types::wire::update::Convergent;
 
@@ -98,9 +99,18 @@ impl Updates {
     }
 }
 
-/// Whether a request is an update, or a get or put in a linearizable bucket.
+/// Whether a request is an update, a conditional put, or a get or put in a linearizable bucket.
 pub(super) fn runs_in_rounds(view: View<'_>, verb: &Verb) -> bool {
-    is_update(verb) || key_of(verb).is_some_and(|(bucket, _)| view.state().is_linearizable(bucket))
+    is_update(verb)
+        || key_of(verb).is_some_and(|(bucket, _)| view.state().is_linearizable(bucket))
+        || put_of(verb).is_some_and(|put| is_conditional(view, put))
+}
+
+/// Whether a put fails if its context is stale, because its bucket could keep no sibling.
+pub(super) fn is_conditional(view: View<'_>, put: &Put) -> bool {
+    let state = view.state();
+    put.context.is_some()
+        && (state.is_linearizable(put.bucket) || (put.protects_unseen && state.is_convergent(put.bucket)))
 }
 
 /// The row of a request that runs in rounds. A read that repairs a corrupt row does not.

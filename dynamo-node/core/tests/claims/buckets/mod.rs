@@ -2,6 +2,7 @@
 //! requests.
 
 mod clocks;
+mod contexts;
 mod creating;
 mod deleting;
 mod order;

@@ -14,6 +14,7 @@ use serde_json::{Map, Value};
 
 pub(super) use self::document::{document, line};
 use super::etag::with_etag;
+use super::headers::refuse_context;
 use super::render::{HttpResponse, Problem, json_response};
 use super::upload::Upload;
 use super::{Call, conditional};
@@ -56,6 +57,7 @@ pub(super) async fn update(
     headers: &HeaderMap,
     body: Upload,
 ) -> Result<HttpResponse, Problem> {
+    refuse_context(headers)?;
     let preconditions = conditional::preconditions(call, headers)?;
     let (text, _charge) = body.value(request::BODY_BYTES_MAX).await?;
     let arrival = call.caller.input.start_request();
