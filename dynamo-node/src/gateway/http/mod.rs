@@ -5,6 +5,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `key`, `etag`, `conditional`, `watch` | one key, its preconditions, conditional writes and long polls |
+//! | `expiry` | changes of a TTL |
 //! | `types` | counters, sets and maps |
 //! | `bulk`, `lines` | bulk requests and their streamed responses |
 //! | `query`, `headers`, `upload` | the parts of a request |
@@ -14,6 +15,7 @@
 mod bulk;
 mod conditional;
 mod etag;
+mod expiry;
 mod headers;
 mod key;
 mod lines;
@@ -322,7 +324,11 @@ async fn route(
             let call = call(bucket, Access::Write, &["w", "r"]).await?;
             key::put(&call, parse_key(key)?, None, &head.headers, None).await
         }
-        (_, ["v1", "buckets", _, "keys", _]) => Ok(not_allowed("GET, HEAD, PUT, DELETE")),
+        ("PATCH", ["v1", "buckets", bucket, "keys", key]) => {
+            let call = call(bucket, Access::Write, &["ttl"]).await?;
+            Box::pin(expiry::change(&call, parse_key(key)?, &head.headers, body)).await
+        }
+        (_, ["v1", "buckets", _, "keys", _]) => Ok(not_allowed("GET, HEAD, PUT, PATCH, DELETE")),
         (_, ["v1", "buckets", _, "read" | "write"]) => Ok(not_allowed("POST")),
         (_, ["openapi.json"] | ["v1", "buckets" | "openapi.json"] | ["v1", "buckets", _, "keys"]) => {
             Ok(not_allowed("GET, HEAD"))

@@ -107,7 +107,7 @@ fn result_name(operation: &Operation) -> &'static str {
 }
 
 /// The key's type, size or bucket does not allow the request.
-fn rejected(call: &Call, error: OperationError) -> Problem {
+pub(super) fn rejected(call: &Call, error: OperationError) -> Problem {
     let bucket = &call.name;
     let route = |segment| format!("use /v1/buckets/{bucket}/{segment}/KEY");
     let advice = match error {
@@ -117,6 +117,9 @@ fn rejected(call: &Call, error: OperationError) -> Problem {
         }
         OperationError::BucketKeepsSiblings => {
             "use another bucket; `dynamo-ctl bucket set NAME --create --conflicts lww` creates one".to_owned()
+        }
+        OperationError::Siblings(_) => {
+            "merge them, and PUT the result with the context of that read".to_owned()
         }
         OperationError::Overflow => "a counter is a signed 64-bit integer".to_owned(),
         _ => route("keys"),
