@@ -24,14 +24,9 @@
 //! client.put(&bucket, &key, Value::from(r#"["milk"]"#), &seen).await?;
 //!
 //! // Read, merge and write in one call. An item that one client removed stays removed.
-//! let merged = client
-//!     .reconcile(&bucket, &key, &UpdateOptions::default(), |got| {
-//!         let mut merge = Merge::of(&got);
-//!         // Where the changes contradict each other, the later one wins.
-//!         merge.prefer_newest(|_path| true);
-//!         merge.value().ok()?
-//!     })
-//!     .await?;
+//! // Siblings that contradict each other have no merged value, and are left as they are.
+//! let merge = |got| Merge::of(&got).value().ok()?;
+//! let merged = client.reconcile(&bucket, &key, &UpdateOptions::default(), merge).await?;
 //! assert!(merged.is_some());
 //! # Ok(())
 //! # }

@@ -6,11 +6,13 @@ use dynamo_core::version::context::open;
 use dynamo_types::context::Context;
 use dynamo_types::error::{ErrorCode, Failure};
 use dynamo_types::key::{Key, Value};
+use dynamo_types::map::ConflictPolicy;
 use dynamo_types::token::Token;
 use dynamo_types::wire::client::{Get, Got, Put, Written};
 use dynamo_types::wire::update::Version;
 use hyper::header::{HeaderName, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
+use serde_json::json;
 use tokio::time::sleep;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -63,7 +65,10 @@ pub(super) async fn get(
         };
         Box::pin(await_change(call, key, kind, headers, end)).await?
     } else {
-        let got = call.read(key).await?;
+        let got = match call.read(key).await {
+            Ok(got) => got,
+            Err(failure) => return failed_read(call, failure.into()),
+        };
         let is_known = etag::is_known(Version::of(&got), headers);
         (got, is_known)
     };
@@ -85,6 +90,17 @@ pub(super) async fn get(
     };
     charged_response(&call.backend.memory.buffers, with_context(with_etag(response, tag), Some(&got.context)))
         .await
+}
+
+/// Tells a client whether it can write without the read, which in any other bucket would replace the value.
+fn failed_read(call: &Call, mut problem: Problem) -> Result<HttpResponse, Problem> {
+    let keeps_siblings =
+        call.bucket.policy == ConflictPolicy::Siblings && !call.backend.is_linearizable(call.bucket);
+    if !problem.status.is_server_error() || !keeps_siblings {
+        return Err(problem);
+    }
+    problem.detail += "; to add to the key, read it with ?r=1, or else PUT a sibling without a context";
+    Ok(problem.with_members(json!({ "keeps_siblings": true })))
 }
 
 /// Waits for a version that the client does not know, or for `end`. Returns the last read, and whether the client knows it.

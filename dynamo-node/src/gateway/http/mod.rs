@@ -350,11 +350,14 @@ fn not_allowed(allowed: &str) -> HttpResponse {
 fn buckets(backend: &Backend, caller: &Caller) -> Result<HttpResponse, Problem> {
     let state = &backend.metadata()?.state;
     let mut visible: Vec<_> =
-        state.buckets.values().filter(|bucket| caller.can_access(state, &bucket.name)).collect();
-    visible.sort_by_key(|bucket| &bucket.name);
+        state.buckets.iter().filter(|(_, bucket)| caller.can_access(state, &bucket.name)).collect();
+    visible.sort_by_key(|(_, bucket)| &bucket.name);
     let buckets: Vec<_> = visible
-        .iter()
-        .map(|bucket| json!({ "name": bucket.name, "conflict_policy": bucket.conflict_policy }))
+        .into_iter()
+        .map(|(&id, bucket)| {
+            let linearizable = state.is_linearizable(id);
+            json!({ "name": bucket.name, "conflict_policy": bucket.conflict_policy, "linearizable": linearizable })
+        })
         .collect();
     Ok(render::json_response(&json!({ "buckets": buckets })))
 }
