@@ -14,7 +14,7 @@
 //! | [`output`], [`schema`] | prints tables, JSON and CSV; output schemas that several commands share |
 //! | [`progress`], `poll` | shows the progress of long operations; waits for a condition |
 //! | [`problem`], [`exit`] | errors; exit statuses |
-//! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
+//! | [`text`], [`units`], `expiry`, [`stdio`] | bytes as text; counts, sizes, durations and dates; expiry times as TTLs; files and pipes |
 //! | [`manual`], [`completion`] | generates and installs man pages and completions; handles completion requests |
 //!
 //! Commands do not import each other: what two of them need belongs in a module outside `command`.
@@ -34,6 +34,7 @@ pub mod completion;
 mod data;
 pub mod dump;
 pub mod exit;
+mod expiry;
 #[cfg(fuzzing)]
 pub mod fuzz;
 pub mod manual;

@@ -11,6 +11,7 @@ use dynamo_types::key::Value;
 use dynamo_types::wire::client::Got;
 
 use crate::args::condition::Condition;
+use crate::expiry::{later, time_to_live};
 use crate::prelude::*;
 
 /// Where an empty value came from, unless the user typed it.
@@ -63,23 +64,27 @@ pub(crate) struct Replacement<'a> {
     /// From `--context-in`.
     pub(crate) given: Option<Context>,
     pub(crate) update: bool,
+    pub(crate) ttl: Option<Duration>,
     pub(crate) condition: &'a Condition,
     pub(crate) empty: Option<EmptyInput>,
 }
 
 impl Replacement<'_> {
-    /// The context to write with.
-    pub(crate) async fn context(
+    /// The context and the TTL to write with.
+    pub(crate) async fn resolve(
         self,
         client: &Client,
         options: &GetOptions,
         output: &mut Output,
-    ) -> Result<Option<Context>, Problem> {
+    ) -> Result<(Option<Context>, Option<Duration>), Problem> {
         let read = || client.get_any(self.bucket, self.key, options);
         if self.update {
             let got = read().await?;
             self.empty.map_or(Ok(()), |empty| empty.check(output, self.key, &got))?;
-            return Ok(Some(got.context));
+            let values = got.siblings.iter().filter(|sibling| sibling.value.is_some());
+            let expiry = values.map(|sibling| sibling.expires_ms).reduce(later);
+            let remaining = expiry.map(|expires_ms| time_to_live(expires_ms, client.cluster_time_ms()));
+            return Ok((Some(got.context), self.ttl.or(remaining)));
         }
         if let Some(empty) = self.empty
             && self.may_replace(&client.map())
@@ -90,7 +95,7 @@ impl Replacement<'_> {
                 Err(_) => output.note("the input is empty, so this writes an empty value"),
             }
         }
-        Ok(self.given)
+        Ok((self.given, self.ttl))
     }
 
     fn may_replace(&self, map: &ClusterMap) -> bool {

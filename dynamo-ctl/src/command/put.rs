@@ -17,9 +17,11 @@ use crate::units::duration_or_none;
 ///
 /// In a last-writer-wins or linearizable bucket, a put replaces the value, even a counter, set or map.
 ///
-/// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the
-/// versions that an earlier get returned. A linearizable bucket keeps no siblings: a plain put replaces the
-/// value, and these two exit 5 if the key has changed since the read.
+/// `--update` reads the key first, and replaces the versions that it read. It keeps their latest expiry, unless you give --ttl.
+/// In a linearizable bucket, it exits 5 if the key changes after that read.
+///
+/// `--context-in` replaces the versions that an earlier get returned, and never a later one. In a last-writer-wins or
+/// linearizable bucket, it needs a majority of the key's replicas, and exits 5 if the key has changed since.
 ///
 /// Empty standard input may come from a command that has failed. It does not replace several siblings: nothing is
 /// written, and the exit status is 5. It replaces a single value with a warning. A literal '' is always written.
@@ -42,7 +44,7 @@ pub(super) struct Put {
     place: Place,
     #[command(flatten)]
     write: WriteArgs,
-    /// Time to live, or `none` for no expiry [default: bucket setting].
+    /// Time to live, or `none` for no expiry [default: bucket setting; with --update, the current expiry].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none)]
     ttl: Option<Duration>,
     /// Read the key first, and replace its current versions.
@@ -90,8 +92,8 @@ impl Subcommand for Put {
         let bucket = &self.place.bucket;
         let update = self.update;
         let condition = &self.condition;
-        let replacement = Replacement { bucket, key: &key, given, update, condition, empty };
-        let context = replacement.context(&client, &read, &mut app.output).await?;
+        let replacement = Replacement { bucket, key: &key, given, update, ttl: self.ttl, condition, empty };
+        let (context, time_to_live) = replacement.resolve(&client, &read, &mut app.output).await?;
         let context_file = self.context_out.as_deref().map(ContextFile::open).transpose()?;
         if let Some(precondition) = self.condition.precondition() {
             let put = condition::put(value, self.ttl);
@@ -102,7 +104,7 @@ impl Subcommand for Put {
             w: self.write.w,
             strict: self.write.strictness.wanted(),
             durability: self.write.durability,
-            time_to_live: self.ttl,
+            time_to_live,
             timeout: Some(app.timeout()),
         };
         let written = if update {

@@ -240,9 +240,17 @@ impl Trace {
             return Ok(None);
         }
         let empty = EmptyInput::of(argument, self.literal, &value);
-        let replacement =
-            Replacement { bucket, key, given, update: self.update, condition: &self.condition, empty };
-        let context = replacement.context(&client, &self.get_options(app), &mut app.output).await?;
+        let replacement = Replacement {
+            bucket,
+            key,
+            given,
+            update: self.update,
+            ttl: self.ttl,
+            condition: &self.condition,
+            empty,
+        };
+        let (context, time_to_live) =
+            replacement.resolve(&client, &self.get_options(app), &mut app.output).await?;
         let precondition = self.condition.precondition();
         if precondition.is_some() || (context.is_none() && self.is_linearizable(app, &client).await) {
             let trace =
@@ -254,7 +262,7 @@ impl Trace {
             w: self.w,
             strict: self.strictness.wanted(),
             durability: self.durability,
-            time_to_live: self.ttl,
+            time_to_live,
             timeout: Some(app.timeout()),
         };
         let trace = self.plain(&client, trace::put(&client, bucket, key, value, &options).await?);

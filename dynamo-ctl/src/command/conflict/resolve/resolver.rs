@@ -18,9 +18,9 @@ use super::three_way::Undecided;
 use super::undo::UndoFile;
 use super::warning::{self, Warning};
 use crate::cluster::buckets::known;
-use crate::data::expiry::time_to_live;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
+use crate::expiry::time_to_live;
 use crate::prelude::*;
 use crate::schema::sibling::names;
 

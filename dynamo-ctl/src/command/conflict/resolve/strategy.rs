@@ -11,7 +11,7 @@ use super::three_way::{ThreeWay, Undecided};
 use super::union::{Union, United};
 use super::warning::Warning;
 use super::with;
-use crate::data::expiry::later;
+use crate::expiry::later;
 use crate::prelude::*;
 use crate::schema::sibling::names;
 

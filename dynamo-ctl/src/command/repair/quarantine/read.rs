@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 
 use crate::cluster::partial::partial_failure;
 use crate::command::repair::quarantine::selection::{RecordFilter, Selection};
-use crate::data::expiry::later;
+use crate::expiry::later;
 use crate::members::pages::Pages;
 use crate::prelude::*;
 

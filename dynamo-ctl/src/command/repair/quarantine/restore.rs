@@ -13,8 +13,8 @@ use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey, RestorableValue};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
-use crate::data::expiry::time_to_live;
 use crate::data::types::errors::check;
+use crate::expiry::time_to_live;
 use crate::prelude::*;
 
 /// Keys per batch. Each batch is restored, then deleted from the quarantine.
