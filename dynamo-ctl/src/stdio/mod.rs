@@ -171,6 +171,16 @@ impl<R: Read> Read for ShortLines<R> {
     }
 }
 
+/// Call this before printing secrets, in case standard output is a file.
+pub fn make_stdout_private() -> Result<(), Problem> {
+    let stdout = io::stdout().as_fd().try_clone_to_owned();
+    stdout.and_then(|stdout| dynamo_files::make_private(&stdout.into())).map_err(|error| {
+        Problem::refused("other users can read the file on standard output; nothing was written")
+            .because(format!("its mode cannot be changed: {error}"))
+            .with_hint("run `umask 077` before redirecting to a new file")
+    })
+}
+
 /// Waits until the reader of standard output closes the pipe. Never completes if that cannot be detected.
 pub async fn stdout_closed() {
     // The duplicate is only polled, never written to, so it can stay in blocking mode like the original.

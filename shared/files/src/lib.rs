@@ -8,7 +8,7 @@ pub mod text;
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 pub use self::durable::{
@@ -58,6 +58,16 @@ pub fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
 /// Whether the only access besides the owner's is read access for the group.
 pub fn is_shared_with_group_only(mode: u32) -> bool {
     mode & GROUP_AND_OTHERS == GROUP_READ
+}
+
+/// Removes all access by other users from a regular file. A pipe or a device is left alone.
+pub fn make_private(file: &File) -> io::Result<()> {
+    let metadata = file.metadata()?;
+    let mode = metadata.mode();
+    if metadata.is_file() && mode & GROUP_AND_OTHERS != 0 {
+        file.set_permissions(fs::Permissions::from_mode(mode & !GROUP_AND_OTHERS))?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -64,6 +64,8 @@ const TICK: Duration = Duration::from_millis(100);
 /// command starts a new one. A --to FILE is truncated to the checkpoint, so it gets every key once. After a
 /// crash, standard output may repeat the keys of the last second; `import` recognises them.
 ///
+/// Only its owner can read an export, even a file that standard output is redirected to.
+///
 /// A --to FILE is written as FILE.partial and renamed at the end, so with --force the old export stays until
 /// the new one is complete. Two exports cannot write to the same file.
 #[derive(Debug, Args)]
@@ -140,6 +142,9 @@ impl Subcommand for Export {
             return Err(Problem::usage(error)
                 .with_hint("use `dynamo-ctl export | jq` to transform the output")
                 .into());
+        }
+        if self.to == Path::new("-") {
+            stdio::make_stdout_private()?;
         }
         let source = match &self.from_node {
             Some(address) => Source::node(app, address).await?,

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::bulk::checkpoint;
@@ -35,7 +36,8 @@ impl PartialFile {
         } else {
             return Err(checkpoint::mismatch(format!("{} does not match the checkpoint", path.display())));
         };
-        let open = |path: &Path| OpenOptions::new().create(true).truncate(false).append(true).open(path);
+        let open =
+            |path: &Path| OpenOptions::new().create(true).truncate(false).append(true).mode(0o600).open(path);
         let (staging, file) = match open(&staging) {
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied && path.exists() => {
                 (path.clone(), open(&path))
@@ -50,10 +52,8 @@ impl PartialFile {
                 // Some file systems do not support locks.
                 Ok(()) | Err(TryLockError::Error(_)) => {}
             }
+            dynamo_files::make_private(&file).map_err(|error| failed(&error))?;
             truncate(&file, valid_bytes).map_err(|error| failed(&error))?;
-            if let Ok(existing) = path.metadata() {
-                file.set_permissions(existing.permissions()).map_err(|error| failed(&error))?;
-            }
         }
         Ok((Self { path, staging }, file))
     }

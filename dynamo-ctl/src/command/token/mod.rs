@@ -41,6 +41,8 @@ const LAST_USE_TIMEOUT: Duration = Duration::from_secs(3);
 ///
 /// The secret is generated locally and shown once; the cluster keeps only its hash. An application sends it
 /// as a bearer token over HTTP, or as its Redis password. See dynamo-applications(7).
+///
+/// If standard output is a file, only its owner can read it afterwards.
 #[derive(Debug, Args)]
 struct TokenIssue {
     /// The token's name, shown in listings and the audit log.
@@ -83,6 +85,9 @@ impl Subcommand for TokenIssue {
         let name = &self.token;
         let dry_run = self.dry_run;
         let rate = self.rate.filter(|rate| rate.0.is_some());
+        if !dry_run {
+            crate::stdio::make_stdout_private()?;
+        }
         self.prepare_buckets(app, &members).await?;
         let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
         let line = if dry_run {
