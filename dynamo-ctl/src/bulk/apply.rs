@@ -14,6 +14,7 @@ use dynamo_types::wire::client::{Ancestry, Got};
 use dynamo_types::wire::rpc::Origin;
 use futures_util::future::{join, join_all};
 
+use crate::bulk::own_export::{self, OwnExport};
 use crate::bulk::policy::{Absent, Decision, LineOutcome, Policy};
 use crate::bulk::replace::{collection_of, replace};
 use crate::bulk::undo;
@@ -40,6 +41,8 @@ pub(crate) struct ImportLine {
     pub(crate) siblings: Vec<ImportSibling>,
     /// The result of a resolve that this line undoes.
     pub(crate) replaced_by: Option<Box<ImportSibling>>,
+    /// Set if the line returns to the bucket that it was exported from, and must not undo a deletion.
+    pub(crate) export: Option<Arc<OwnExport>>,
     pub(crate) bytes: u64,
 }
 
@@ -249,11 +252,13 @@ pub(crate) async fn apply(client: Client, lines: Vec<ImportLine>, options: Impor
     let client = &client;
     let options = &options;
     let mut replacements = Vec::new();
+    let refusals = own_export::refusals(&map, &valid, &read).await;
+    let read = read.into_iter().zip(refusals).map(|(got, refusal)| refusal.map_or_else(|| Ok(got?), Err));
     for ((work, (result, policy, keeps_siblings)), got) in valid.iter().zip(begun).zip(read) {
         let got = match got {
             Ok(got) => got,
-            Err(error) => {
-                results.push(result.failed(error.into()));
+            Err(problem) => {
+                results.push(result.failed(problem));
                 continue;
             }
         };

@@ -5,6 +5,7 @@ pub(crate) mod audit;
 pub(crate) mod batches;
 pub(crate) mod checkpoint;
 pub(crate) mod flow;
+pub(crate) mod own_export;
 pub(crate) mod pace;
 pub(crate) mod policy;
 pub(crate) mod ranges;

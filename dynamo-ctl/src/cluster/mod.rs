@@ -8,6 +8,7 @@ pub(crate) mod conflicts;
 pub(crate) mod health;
 pub(crate) mod node_config;
 pub(crate) mod partial;
+pub(crate) mod purge_epochs;
 pub(crate) mod readiness;
 pub(crate) mod reports;
 pub(crate) mod site_lag;

@@ -37,6 +37,12 @@ pub struct Header {
     pub partitions: Option<Vec<u32>>,
     /// The start time.
     pub began: String,
+    /// The id of each bucket. A bucket that is created again, or in another cluster, has another.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bucket_ids: Vec<String>,
+    /// The purge epoch of each partition at the start, or 0 if it was unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub purge_epochs: Vec<u64>,
 }
 
 /// The last line, which counts exported and missing data.
@@ -384,6 +390,8 @@ mod tests {
             prefix: b"cart:"[..].into(),
             partitions: Some(vec![1]),
             began: "2023-11-14T22:13:20Z".into(),
+            bucket_ids: vec!["00000000000000b1".into()],
+            purge_epochs: vec![0, 2],
         };
         assert_eq!(read(&header(&head)), Ok(Line::Header(head)));
         let last = End { records: 2, partitions_missing: 0, keys_missing: 1 };

@@ -143,8 +143,10 @@ fn huge_ttl_survives_a_round_trip_through_jq() {
     lab.require("type jq");
     let _cluster = lab.dev(&["--partitions", "16"]);
     expect(&lab, 0, &["put", "k", "v", "--ttl", "18446744073709551615s"]);
-    let back =
-        shell(&lab, "dynamo-ctl export | jq -c . > all && dynamo-ctl delete k && dynamo-ctl import all");
+    let back = shell(
+        &lab,
+        "dynamo-ctl export | jq -c . > all && dynamo-ctl delete k && dynamo-ctl import all --deleted",
+    );
     assert_eq!(back.code, 0, "{back:?}");
     assert_eq!(expect(&lab, 0, &["get", "k"]).text(), "v");
 }

@@ -59,6 +59,7 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         | Query::Conflicts(_)
         | Query::Repair
         | Query::Quarantine { .. }
+        | Query::PurgeEpochs(())
         | Query::Hints => (All, Core),
         Query::Plan(plan) if plan.replicas.is_none() => (All, Core),
         Query::Tokens => (NotClient("listing tokens"), Core),

@@ -21,7 +21,7 @@ use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest}
 use super::operation::Transfer;
 use super::options::TokenOptions;
 use super::plan::{Change, Objective, Plan, Proposal};
-use super::protocol::{Never, Protocol};
+use super::protocol::{MessageSince, Never, Protocol};
 use super::repair::{QuarantinePage, RepairStatus, Scope};
 use super::replication::{PlanQuery, ReplicationReport};
 use super::scan::{RecordPage, RecordScan};
@@ -152,6 +152,8 @@ pub enum Query {
     },
     /// Tells the node why the sender, another node, cannot start. The response is a [`Report::Recorded`].
     CannotStart(StartFailure),
+    /// The node's purge epoch of each partition. It rises before tombstones are purged. A node that has been removed responds too.
+    PurgeEpochs(#[serde(with = "MessageSince::<8>")] ()),
 }
 
 /// The result of a [`Query`].
@@ -234,6 +236,8 @@ pub enum Report {
     StoredRecords(RecordPage),
     /// The response to [`Query::Service`].
     Service(ServiceReport),
+    /// The response to [`Query::PurgeEpochs`], indexed by partition.
+    PurgeEpochs(#[serde(with = "MessageSince::<8>")] Vec<u64>),
 }
 
 /// The response to a [`Query`].
@@ -262,7 +266,7 @@ from_report! { |contents| contents;
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
     Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
     Declarations: Declarations, StartCheck: StartCheck, Warnings: Vec<RepeatedWarning>,
-    StoredRecords: RecordPage, Service: ServiceReport,
+    StoredRecords: RecordPage, Service: ServiceReport, PurgeEpochs: Vec<u64>,
 }
 
 from_report! { |boxed| *boxed;

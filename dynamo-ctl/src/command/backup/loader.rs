@@ -179,6 +179,7 @@ impl Loader<'_> {
                             key,
                             siblings: record.siblings,
                             replaced_by: None,
+                            export: None,
                             bytes,
                         });
                     }

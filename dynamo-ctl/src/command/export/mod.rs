@@ -58,7 +58,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// the Redis port. A key with siblings is left out, and the exit status is then 3. See dynamo-migration(7).
 ///
 /// --from-node exports what one node stores, including its hints, without a quorum. It works on a node that was
-/// removed from the cluster, and needs an admin certificate. The values may be outdated, and may have been deleted since.
+/// removed from the cluster, and needs an admin certificate. The values may be outdated; `import` skips the keys that were deleted since.
 ///
 /// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the
 /// command starts a new one. A --to FILE is truncated to the checkpoint, so it gets every key once. After a
@@ -165,8 +165,8 @@ impl Subcommand for Export {
         }
         let map = source.map();
         let buckets = self.buckets(app, &map, databases.as_deref());
-        let fresh =
-            self.begin(&map, buckets.map_err(|not_found| unconfirmed.take().unwrap_or(not_found))?)?;
+        let buckets = buckets.map_err(|not_found| unconfirmed.take().unwrap_or(not_found))?;
+        let fresh = self.begin(&map, buckets, source.purge_epochs(app).await)?;
         let unconfirmed = if is_all { unconfirmed } else { None };
         let state = self.resume_state(fresh, &mut app.output)?;
         let jobs = state.jobs(map.partitions.count());
@@ -276,13 +276,21 @@ impl Export {
         }
     }
 
-    fn begin(&self, map: &ClusterMap, buckets: Vec<Name>) -> Result<ExportCheckpoint, Problem> {
+    fn begin(
+        &self,
+        map: &ClusterMap,
+        buckets: Vec<Name>,
+        purge_epochs: Vec<u64>,
+    ) -> Result<ExportCheckpoint, Problem> {
         let count = map.partitions.count();
         if let Some(index) = self.partitions.iter().find(|partition| **partition >= count) {
             return Err(Problem::usage(format!("partition {index} does not exist"))
                 .because(format!("this cluster has {count}, numbered from 0")));
         }
+        let bucket_ids = buckets.iter().map(|name| Ok(known(map, name)?.0.to_string()));
         let header = Header {
+            bucket_ids: bucket_ids.collect::<Result<_, Problem>>()?,
+            purge_epochs,
             export: format!("{:032x}", u128::from_be_bytes(random()?)),
             cluster: map.name.to_string(),
             buckets,

@@ -195,6 +195,8 @@ mod tests {
             prefix: b""[..].into(),
             partitions: None,
             began: String::new(),
+            bucket_ids: Vec::new(),
+            purge_epochs: Vec::new(),
         };
         ExportCheckpoint::new(ClusterId(7), header, None)
     }

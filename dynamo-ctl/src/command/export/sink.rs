@@ -245,6 +245,8 @@ mod tests {
             prefix: b""[..].into(),
             partitions: None,
             began: "2023-11-14T22:13:20Z".into(),
+            bucket_ids: Vec::new(),
+            purge_epochs: Vec::new(),
         };
         let state = ExportCheckpoint::new(ClusterId(1), header, Some(home.path().join("out")));
         let open = |state: &ExportCheckpoint| {

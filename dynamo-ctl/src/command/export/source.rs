@@ -17,6 +17,7 @@ use dynamo_types::wire::control::Query;
 use dynamo_types::wire::scan::{RecordPage, RecordScan};
 
 use crate::app::App;
+use crate::cluster::purge_epochs;
 use crate::members::{node_error, unexpected_response};
 use crate::problem::Stop;
 
@@ -62,6 +63,20 @@ impl Source {
         match self {
             Self::Cluster(client) => Some(client),
             Self::Node(_) => None,
+        }
+    }
+
+    /// An unknown epoch is 0, with which an import assumes that every purge came later.
+    pub(super) async fn purge_epochs(&self, app: &mut App) -> Vec<u64> {
+        match self {
+            Self::Node(node) => {
+                node.observer.fetch(node.address, &Query::PurgeEpochs(())).await.unwrap_or_default()
+            }
+            Self::Cluster(client) => {
+                let Ok(observer) = app.observer().await else { return Vec::new() };
+                let epochs = purge_epochs::current(&observer, &client.map()).await;
+                epochs.into_iter().map(Option::unwrap_or_default).collect()
+            }
         }
     }
 

@@ -29,6 +29,7 @@ use crate::bulk::apply::{self, ImportLine, ImportOptions, LineResult};
 use crate::bulk::batches::Batches;
 use crate::bulk::checkpoint;
 use crate::bulk::flow::ThroughputMeter;
+use crate::bulk::own_export::OwnExport;
 use crate::bulk::pace::{self, RateLimiter};
 use crate::bulk::policy::{self, Policy, PolicyArgs};
 use crate::bulk::replace;
@@ -54,6 +55,9 @@ const TICK: Duration = Duration::from_millis(100);
 /// If a key has other values, its line fails and the key is unchanged, unless you give --if-absent, --update
 /// or --siblings. All siblings of a line are preserved, including tombstones. Values keep their expiry time,
 /// and expired values are skipped.
+///
+/// An export that goes back into the bucket that it came from brings no deleted key back, unless you give --deleted. The line
+/// of such a key fails. So does that of any missing key whose partition has purged tombstones since the export.
 ///
 /// A file that `conflict resolve` saved undoes that resolve: the saved siblings replace its result. A later write
 /// stays, and gets them as siblings unless the bucket is last-writer-wins. A key that was deleted later stays deleted.
@@ -91,6 +95,9 @@ pub(super) struct Import {
     bucket: Option<Name>,
     #[command(flatten)]
     policy: PolicyArgs,
+    /// Also import the keys of an export that were deleted from its bucket since.
+    #[arg(long)]
+    deleted: bool,
     /// Keep a checkpoint in this file, and continue from it.
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
@@ -186,6 +193,7 @@ impl Subcommand for Import {
             keys: HashSet::new(),
             repeats: Repeats::default(),
             buckets: buckets.unwrap_or_default(),
+            export: None,
             waiting: None,
             is_reading: true,
             end: None,
@@ -304,6 +312,8 @@ struct Importer<'a> {
     repeats: Repeats,
     /// The buckets that have had no warning about a collection limit.
     buckets: BTreeMap<BucketId, BucketConfig>,
+    /// The export that is being read, if deleted keys must be skipped.
+    export: Option<Arc<OwnExport>>,
     /// The next line, held until the rate and concurrency limits admit it.
     waiting: Option<ImportLine>,
     is_reading: bool,
@@ -409,11 +419,14 @@ impl Importer<'_> {
         match read {
             Ok(Line::Blank) => {}
             Ok(Line::Header(header)) => {
-                if let Err(problem) = self.header(&header).await {
+                if let Err(problem) = self.header(&header, app).await {
                     self.stop(Some(problem));
                 }
             }
-            Ok(Line::End(end)) => self.tally.end(end),
+            Ok(Line::End(end)) => {
+                self.export = None;
+                self.tally.end(end);
+            }
             Ok(Line::Record(record)) => {
                 self.tally.read_record();
                 let work = self.work(number, bytes, record);
@@ -428,7 +441,7 @@ impl Importer<'_> {
     }
 
     /// Validates an export header, so that a missing bucket fails before anything is written.
-    async fn header(&mut self, header: &Header) -> Result<(), Problem> {
+    async fn header(&mut self, header: &Header, app: &mut App) -> Result<(), Problem> {
         let buckets = if self.args.bucket.is_none() { header.buckets.as_slice() } else { &[] };
         let map = map_for(&self.client, buckets).await?;
         if let Some(unknown) = buckets.iter().find(|bucket| map.bucket_named(bucket).is_none()) {
@@ -437,6 +450,9 @@ impl Importer<'_> {
                 "create it with `dynamo-ctl bucket set {unknown} --create`, or import into another \
                  with --bucket NAME"
             )));
+        }
+        if !self.args.deleted {
+            self.export = OwnExport::of(app, &map, header).await.map(Arc::new);
         }
         self.tally.header(header)
     }
@@ -447,7 +463,9 @@ impl Importer<'_> {
         let replaced_by = if !is_copy && self.options.policy == Policy::Refuse { replaced_by } else { None };
         let bucket =
             self.args.bucket.clone().or(bucket).unwrap_or_else(|| "default".parse().expect("a valid name"));
-        ImportLine { line, bucket, key, siblings, replaced_by, bytes }
+        let export =
+            self.export.clone().filter(|export| !is_copy && replaced_by.is_none() && export.has(&bucket));
+        ImportLine { line, bucket, key, siblings, replaced_by, export, bytes }
     }
 
     /// Such a collection is imported whole, but then rejects additions.

@@ -18,7 +18,7 @@ use crate::view::View;
 const PAGE_BYTES_MAX: usize = 4 << 20;
 
 pub(crate) fn is_for_export(query: &Query) -> bool {
-    matches!(query, Query::StoredMap | Query::StoredRecords(_))
+    matches!(query, Query::StoredMap | Query::StoredRecords(_) | Query::PurgeEpochs(()))
 }
 
 /// Responds, or starts the store read. `view` has the last metadata that this node stored.
@@ -34,6 +34,13 @@ pub(crate) fn handle(cx: &mut Context<'_>, view: View<'_>, call: CallId, query: 
                 partitions: view.state().partitions,
                 limit: (scan.limit as usize).clamp(1, CHUNK_RECORDS_MAX),
             };
+            return cx.query(read, Pending::Query(call, Box::new(query)));
+        }
+        (Query::PurgeEpochs(()), Some(Found::Epochs(epochs))) => {
+            Ok(Report::PurgeEpochs(epochs.iter().map(|epoch| epoch.raised).collect()))
+        }
+        (Query::PurgeEpochs(()), _) => {
+            let read = StoreQuery::Epochs { partitions: view.state().partitions.iter().collect() };
             return cx.query(read, Pending::Query(call, Box::new(query)));
         }
         _ => Ok(Report::Map(Box::new(view.state().to_map()))),

@@ -155,6 +155,7 @@ fn refuse_file_options(args: &Import) -> Result<(), Problem> {
     let unsuitable = [
         ("--resume", args.resume.is_some()),
         ("--allow-partial", args.allow_partial),
+        ("--deleted", args.deleted),
         ("--if-absent", args.policy.policy() == Policy::IfAbsent),
         ("--siblings", args.policy.policy() == Policy::Siblings),
         ("a format or column option", args.format.is_given()),

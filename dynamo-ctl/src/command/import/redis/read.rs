@@ -168,6 +168,7 @@ impl Reader {
                     key,
                     siblings: vec![version],
                     replaced_by: None,
+                    export: None,
                 }),
                 Err(problem) => results.push(self.skipped(key.as_bytes(), problem)),
             }

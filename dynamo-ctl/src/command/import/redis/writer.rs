@@ -129,6 +129,7 @@ impl Writer {
             key,
             siblings: vec![tombstone.clone()],
             replaced_by: None,
+            export: None,
             bytes: 0,
         };
         let options = ImportOptions { absent: Absent::Left, ..self.options };
