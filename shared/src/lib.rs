@@ -27,6 +27,7 @@ pub mod id;
 pub mod key;
 pub mod level;
 pub mod map;
+pub mod mask;
 pub mod protocol;
 pub mod quantity;
 pub mod quorum;

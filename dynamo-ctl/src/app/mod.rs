@@ -226,6 +226,15 @@ impl App {
         Ok(observer)
     }
 
+    /// Like [`Self::observer`], but prefers a client's certificate to an operator's, which sees masked keys.
+    pub async fn key_observer(&mut self) -> Result<Observer, Stop> {
+        let (_, profile) = self.profile()?;
+        if profile.admin.is_none() && profile.operator.is_some() && profile.client.is_some() {
+            return self.observer_as(Plane::Client, &profile.addresses).await;
+        }
+        self.observer().await
+    }
+
     /// Fails if the profile has only a client certificate. Nodes would refuse its status requests, and so all
     /// appear to be down.
     pub fn check_may_monitor(&self) -> Result<(), Stop> {

@@ -39,7 +39,7 @@ impl Surveyor {
     pub(crate) async fn new(app: &mut App) -> Result<Self, Stop> {
         let page_timeout =
             if app.origin("timeout") == Origin::Default { PAGE_TIMEOUT } else { app.timeout() };
-        let observer = app.observer().await?;
+        let observer = app.key_observer().await?;
         let (map, view) = tokio::join!(observer.find_map(), observer.newest_cluster(observer.addresses()));
         let map = map?;
         let (nodes, addresses) = members(&map);

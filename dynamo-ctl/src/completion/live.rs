@@ -38,7 +38,9 @@ pub(super) fn ask(
     wanted: Option<&Wanted>,
     timeout: Duration,
 ) -> Option<Names> {
-    let credentials = profile.credentials(Plane::Status).ok()?;
+    // An operator sees masked keys.
+    let plane = if matches!(subject, Subject::Cluster) { Plane::Status } else { Plane::Client };
+    let credentials = profile.credentials(plane).ok()?;
     within(timeout, async {
         // Requests end before the overall deadline, so one unresponsive node does not discard the other responses.
         let settings = Settings { timeout: timeout * 9 / 10, ..Settings::default() };

@@ -57,6 +57,7 @@ fn index(fixture: &FakeCluster, both: &[&str], second: &str) {
                 conflicts: known[number].clone(),
                 next: None,
                 uncompared: 0,
+                is_masked: false,
             })))),
             _ => None,
         });
@@ -312,7 +313,8 @@ async fn a_bucket_becomes_linearizable_only_if_every_node_reports_no_siblings() 
                     Some(Err(Failure::Busy { node: "node-2".into(), cause: None }))
                 }
                 Query::Conflicts(_) => {
-                    let page = ConflictsPage { conflicts: Vec::new(), next: None, uncompared: 0 };
+                    let page =
+                        ConflictsPage { conflicts: Vec::new(), next: None, uncompared: 0, is_masked: false };
                     Some(Ok(Report::Conflicts(Box::new(page))))
                 }
                 _ => None,

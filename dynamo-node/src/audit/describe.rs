@@ -2,6 +2,8 @@
 
 use dynamo_core::metadata::ClusterState;
 use dynamo_types::id::Name;
+use dynamo_types::mask::masked;
+use dynamo_types::token::Token;
 use dynamo_types::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::options::TokenOptions;
@@ -77,9 +79,10 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
         Command::Repair(scope) => scoped("repair", scope),
         Command::Verify(scope) => scoped("verify", scope),
         Command::DropQuarantined { keys } => {
-            let text = list(keys.iter().map(|(bucket, key)| format!("{key} in bucket {bucket}")));
-            let keys =
-                keys.iter().map(|(id, key)| json!({ "bucket": id.to_string(), "key": key.to_string() }));
+            // Operators can read the audit log.
+            let keys = keys.iter().map(|(id, key)| (id, masked(key.as_bytes(), Token::of(*id, key))));
+            let text = list(keys.clone().map(|(bucket, key)| format!("{key} in bucket {bucket}")));
+            let keys = keys.map(|(id, key)| json!({ "bucket": id.to_string(), "key": key }));
             let json = json!({ "drop_quarantined": { "keys": keys.collect::<Vec<_>>() } });
             (format!("drop quarantined records: {text}"), json)
         }
@@ -332,10 +335,11 @@ mod tests {
         );
         assert_eq!(text(&Command::Verify(Scope::default())), "verify all partitions");
         assert_eq!(json(&Command::Verify(scope))["verify"]["partition"], 3);
-        let key = Key::new("a\n").unwrap();
+        let key = Key::new("cart:secret").unwrap();
+        let shown = format!("cart:...{:016x}", Token::of(BucketId(7), &key).0 >> 64);
         let drop = Command::DropQuarantined { keys: vec![(BucketId(7), key)] };
-        assert_eq!(text(&drop), "drop quarantined records: a\\n in bucket 0000000000000007");
-        assert_eq!(json(&drop)["drop_quarantined"]["keys"][0]["key"], "a\\n");
+        assert_eq!(text(&drop), format!("drop quarantined records: {shown} in bucket 0000000000000007"));
+        assert_eq!(json(&drop)["drop_quarantined"]["keys"][0]["key"], shown);
         let lossy = Command::DropHints { owner: NodeId(3), accepts_loss: true };
         assert_eq!(text(&lossy), "drop hints for node 0000000000000003, accepting data loss");
         assert_eq!(json(&lossy)["drop_hints"]["accepts_loss"], true);

@@ -25,6 +25,7 @@ use dynamo_types::wire::vitals::CertificateSummary;
 use serde::Serialize;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
+use super::mask::Mask;
 use crate::audit::PendingEntry;
 use crate::context::store_results::Completions;
 use crate::observe::clients::Operation;
@@ -196,11 +197,18 @@ pub(crate) struct AuditedCommand {
 
 /// The sender of a query.
 #[derive(Debug)]
-pub(crate) struct ReportTo(pub(crate) Responder);
+pub(crate) struct ReportTo {
+    pub(crate) responder: Responder,
+    /// Set if the sender may not read data.
+    pub(crate) mask: Option<Mask>,
+}
 
 impl ReportTo {
     pub(crate) fn send(self, result: &QueryResult) {
-        send_response(self.0, result);
+        let Some(mask) = self.mask else { return send_response(self.responder, result) };
+        let mut result = result.clone();
+        result.iter_mut().for_each(|report| mask.apply(report));
+        send_response(self.responder, &result);
     }
 }
 

@@ -1,6 +1,7 @@
 //! The state that the connections, the gateway and the runtime share.
 
 pub(crate) mod inbox;
+pub(crate) mod mask;
 pub(crate) mod pauses;
 mod store_results;
 mod tls_state;
@@ -50,6 +51,7 @@ pub(crate) struct ServerContext {
     pub(crate) state_version: AtomicU64,
     /// The current cluster metadata, for the gateway.
     pub(crate) metadata: watch::Sender<Option<Arc<ClusterMetadata>>>,
+    pub(crate) cursors: Arc<mask::Cursors>,
     /// Cluster time minus this machine's wall clock, in milliseconds.
     pub(crate) clock_correction_ms: AtomicI64,
     /// Whether the checks after the start have ended, so that the correction can be relied on.
@@ -87,6 +89,7 @@ impl ServerContext {
             metadata,
             clock_correction_ms: AtomicI64::new(0),
             has_checked_clock: AtomicBool::new(false),
+            cursors: Arc::default(),
             farthest_rtt_ms: AtomicU64::new(0),
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),

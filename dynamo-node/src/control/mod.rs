@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::interface::effect::Reply;
-use dynamo_transport::{Connection, Responder};
+use dynamo_transport::{Connection, Responder, Role};
 use dynamo_types::error::Failure;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::admin::{AdminResult, Done};
@@ -26,6 +26,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::audit::{Caller, PendingEntry, command_text};
 use crate::context::ServerContext;
 use crate::context::inbox::{AuditedCommand, NodeRequest, ReplyTo, ReportTo, send_response};
+use crate::context::mask::Mask;
 use crate::observe::archiver::Archiver;
 use crate::store::Store;
 pub(crate) use handlers::send_report;
@@ -57,7 +58,7 @@ struct Call<'a> {
 
 impl Call<'_> {
     async fn query(self, payload: &[u8]) -> Option<NodeRequest> {
-        let query = match self.server.admit(decode_query(self.connection.protocol(), payload)) {
+        let mut query = match self.server.admit(decode_query(self.connection.protocol(), payload)) {
             Ok(query) => query,
             Err(failure) => return self.reject("look", failure),
         };
@@ -69,7 +70,14 @@ impl Call<'_> {
         if matches!(query, Query::Configuration) && self.connection.identity().node.is_some() {
             self.server.lifecycle.expect_sentinel_clients();
         }
-        let to = ReportTo(self.responder);
+        let mask = (self.connection.identity().role == Role::Operator).then(|| Mask {
+            cursors: Arc::clone(&self.server.cursors),
+            metadata: self.server.metadata.borrow().clone(),
+        });
+        if let Some(Err(failure)) = mask.as_ref().map(|mask| mask.admit(&mut query)) {
+            return self.reject("look", failure);
+        }
+        let to = ReportTo { responder: self.responder, mask };
         match handler {
             QueryHandler::Connection => handlers::read(self.server, &query, to),
             QueryHandler::Record => to.send(&handlers::record(self.server, self.connection, query).await),

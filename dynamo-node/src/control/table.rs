@@ -63,7 +63,6 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         | Query::Hints => (All, Core),
         Query::Plan(plan) if plan.replicas.is_none() => (All, Core),
         Query::Tokens => (NotClient("listing tokens"), Core),
-        // `LargestKeys` and `SlowLog` reveal keys, but every role already sees those with conflicts.
         Query::BucketUsage | Query::PartitionUsage(_) | Query::LargestKeys(_) => (All, DaemonUntilLeft),
         // The response is a public key, and only an administrator can install a certificate for it.
         Query::Renewal => (AdminOrOperator("renewing a certificate"), Connection),

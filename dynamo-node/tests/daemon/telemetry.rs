@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use dynamo_transport::Subject;
 use dynamo_types::error::Failure;
+use dynamo_types::key::Key;
+use dynamo_types::mask::masked;
 use dynamo_types::quorum::Quorum;
+use dynamo_types::token::Token;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::control::{Query, Report};
 use dynamo_types::wire::status::Liveness;
@@ -88,7 +91,9 @@ async fn requests_are_counted_by_kind_rank_peer_range_and_key() {
     assert_eq!(follower.sum(decided), 30);
     let written = |sample: &Sample| sample.ranges.iter().map(|range| range.puts).sum();
     assert_eq!(follower.sum(written), 30);
-    let is_hot = |sample: &Sample| sample.hottest.iter().any(|found| found.key == "hot");
+    // The follower is an operator.
+    let hot = masked(b"hot", Token::of(bucket, &Key::new("hot").unwrap()));
+    let is_hot = |sample: &Sample| sample.hottest.iter().any(|found| found.key == hot);
     assert!(follower.samples.iter().any(is_hot));
     assert_eq!(follower.sum(|sample| sample.counters.puts), 30);
 }

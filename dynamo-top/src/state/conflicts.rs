@@ -32,11 +32,11 @@ impl Siblings {
     /// Replaces the keys that a page covers. The last page of a pass also drops the ranges that the pass did not
     /// find.
     pub fn ingest(&mut self, page: &ConflictsPage) {
-        let end = page.next.as_ref().map(|(bucket, key)| Token::of(*bucket, key));
+        let end = page.next.as_ref().map(|(bucket, key)| page.token_of(*bucket, key));
         let start = std::mem::replace(&mut self.cursor, end);
         self.keys.retain(|(token, _)| Some(*token) <= start || end.is_some_and(|end| *token > end));
         for conflict in &page.conflicts {
-            let token = Token::of(conflict.bucket, &conflict.key);
+            let token = page.token_of(conflict.bucket, &conflict.key);
             self.current_pass.insert(range_of(token));
             self.keys.push((token, conflict.clone()));
         }

@@ -96,8 +96,7 @@ async fn fetch_pages(
     loop {
         let page = observer.fetch::<ConflictsPage>(address, &Query::Conflicts(query.clone())).await;
         // Stop if the cursor does not advance, or this would loop forever.
-        let next = page.as_ref().ok().and_then(|page| page.next.clone());
-        let next = next.filter(|next| has_advanced(next, query.after.as_ref()));
+        let next = page.as_ref().ok().and_then(|page| advanced(page, query.after.as_ref()));
         if pages.send(page).await.is_err() || next.is_none() {
             return;
         }
@@ -105,9 +104,9 @@ async fn fetch_pages(
     }
 }
 
-fn has_advanced(next: &(BucketId, Key), before: Option<&(BucketId, Key)>) -> bool {
-    let sort_key = |(bucket, key): &(BucketId, Key)| (Token::of(*bucket, key), *bucket, key.clone());
-    before.is_none_or(|before| sort_key(next) > sort_key(before))
+fn advanced(page: &ConflictsPage, before: Option<&(BucketId, Key)>) -> Option<(BucketId, Key)> {
+    let sort_key = |(bucket, key): &(BucketId, Key)| (page.token_of(*bucket, key), *bucket, key.clone());
+    page.next.clone().filter(|next| before.is_none_or(|before| sort_key(next) > sort_key(before)))
 }
 
 impl ConflictStream {
@@ -156,11 +155,12 @@ impl Node {
             && let Some(page) = self.pages.recv().await
         {
             match page {
-                Ok(page) => {
+                Ok(mut page) => {
                     self.uncompared = Ok(page.uncompared);
+                    let conflicts = std::mem::take(&mut page.conflicts);
                     let with_token =
-                        |conflict: Conflict| (Token::of(conflict.bucket, &conflict.key), conflict);
-                    self.page = page.conflicts.into_iter().map(with_token).collect();
+                        |conflict: Conflict| (page.token_of(conflict.bucket, &conflict.key), conflict);
+                    self.page = conflicts.into_iter().map(with_token).collect();
                 }
                 // An error is the last item of the channel.
                 Err(error) => self.uncompared = Err(error),
@@ -213,7 +213,7 @@ mod tests {
         let is_last = conflicts.len() == left.len();
         let last = conflicts.last().map(|conflict| (BUCKET, conflict.key.clone()));
         let next = if is_last { None } else { last };
-        ConflictsPage { conflicts, next, uncompared: 0 }
+        ConflictsPage { conflicts, next, uncompared: 0, is_masked: false }
     }
 
     fn stream(observer: &Observer, query: &ConflictsAsked) -> ConflictStream {

@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::BucketId;
 use crate::key::Key;
+use crate::mask;
+use crate::token::Token;
+use crate::wire::protocol::InfoSince;
 
 /// The conditions under which a version was written. They are stored with it, so all replicas agree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
@@ -123,4 +126,15 @@ pub struct ConflictsPage {
     /// The number of partitions that the node has not repaired since it started, in which it may miss
     /// conflicts.
     pub uncompared: u32,
+    /// Whether the keys are [masked](crate::mask), because the certificate may not read data.
+    #[serde(with = "InfoSince::<8>")]
+    pub is_masked: bool,
+}
+
+impl ConflictsPage {
+    /// The position on the ring of one of its keys.
+    pub fn token_of(&self, bucket: BucketId, key: &Key) -> Token {
+        let position = if self.is_masked { mask::position(key.as_bytes()) } else { None };
+        position.unwrap_or_else(|| Token::of(bucket, key))
+    }
 }

@@ -75,6 +75,7 @@ impl Subcommand for BucketLargest {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = &Members::find(app).await?;
+        let observer = app.key_observer().await?;
         let map = &members.map().await?;
         let bucket = self.bucket.as_ref().map(|name| known(map, name)).transpose()?.map(|(id, _)| id);
         let down = members.members().filter(|node| node.liveness == Some(Liveness::Down));
@@ -89,7 +90,7 @@ impl Subcommand for BucketLargest {
                 _ = display.show(&coverage, &mut app.output);
             }
         };
-        let found = members.observer().largest_keys(map, bucket, self.limit, down, progress).await;
+        let found = observer.largest_keys(map, bucket, self.limit, down, progress).await;
         display.clear();
         let failure = found.error.map(Problem::from);
         if coverage.partitions_read == 0

@@ -31,10 +31,12 @@ fn renewal_and_rotation_keep_the_cluster_reachable() {
     fixture.end(TRIGGERS, FIXES);
 }
 
-/// Whether the tool could still connect to every node 40 days from now.
+/// Whether an operator could still connect to every node 40 days from now.
 fn connects_later(fixture: &Fixture) -> bool {
     let clock = format!("LD_PRELOAD=$PWD/clock.so CLOCK_AHEAD_S={}", 40 * 86_400);
-    fixture.lab.bash(&format!("{clock} dynamo-ctl doctor --jq .silent")).text().trim() == "[]"
+    fixture.shell("sed /^admin/d config/dynamo/config.toml > operator.toml");
+    fixture.lab.bash(&format!("{clock} dynamo-ctl doctor --config operator.toml --jq .silent")).text().trim()
+        == "[]"
 }
 
 /// Renews a certificate for a year, of which only some days are left.
@@ -87,16 +89,15 @@ fn pin_old_ca(fixture: &mut Fixture) {
     fixture.await_healthy();
 }
 
-/// Rotates the CA on all nodes but one, which then rejects an operator certificate from the new CA.
+/// Rotates the CA on all nodes but one, which then rejects an admin certificate from the new CA.
 fn refused(fixture: &mut Fixture) {
     let successor = fixture.lab.path().join("successor");
     let next = "cert init --successor-of authority/ca.pem --dir successor --days 30 --no-passphrase";
     fixture.expect(0, next);
     fs::copy(successor.join("ca.pem"), fixture.authority().join("ca.pem")).unwrap();
     [1, 2].iter().for_each(|n| fixture.cluster.reload(*n));
-    fixture
-        .expect(0, "cert issue --dir successor --role operator --name operator --days 300 --out successor");
-    for name in ["operator.pem", "operator.key"] {
+    fixture.expect(0, "cert issue --dir successor --role admin --name admin --days 300 --out successor");
+    for name in ["admin.pem", "admin.key"] {
         fs::copy(successor.join(name), fixture.authority().join(name)).unwrap();
     }
     let found = fixture.find(Check::Unreachable, Some("node-3"), &[]);
@@ -109,7 +110,7 @@ fn refused(fixture: &mut Fixture) {
     fixture.expect(10, &found.command);
     let replaced = fixture.find(Check::AuthorityChange, None, &[]);
     assert!(
-        replaced.what.contains("issued the certificate of node-1, node-2, the admin in profile dev"),
+        replaced.what.contains("issued the certificate of node-1, node-2, the operator in profile dev"),
         "{replaced:?}"
     );
     assert_eq!(replaced.command, "cert renew --nodes --dir successor");

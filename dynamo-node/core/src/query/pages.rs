@@ -65,6 +65,7 @@ pub(super) fn conflicts_page(
         conflicts: Vec::new(),
         next: next.map(bucket_and_key),
         uncompared: view.members.replicas.served() - view.members.replicas.caught_up(),
+        is_masked: false,
     };
     let mut rows = rows.into_iter().peekable();
     while let Some((row, note)) = rows.next() {

@@ -183,12 +183,13 @@ impl StoreState {
 
     /// Counts and logs a corrupt row, unless the whole store has failed.
     pub(crate) fn count_corrupt(&self, what: &str, row: &dyn std::fmt::Debug, damaged: &Corrupt) -> Corrupt {
-        let text = format!("{what} {row:?}: {}", damaged.0);
         if !self.is_stopped() {
             self.counters.damaged.fetch_add(1, Relaxed);
+            let text = format!("{what} {row:?}: {}", damaged.0);
             tracing::warn!(name: HAS_FINDING, reason = %text, "corrupt record");
         }
-        Corrupt(text)
+        // Operators can see this text, so only the log has the key.
+        Corrupt(format!("{what}: {}", damaged.0))
     }
 }
 

@@ -27,7 +27,7 @@ fn conflict(key: &[u8], siblings: u32) -> Conflict {
 
 fn page(app: &mut App, node: u64, conflicts: &[Conflict], has_more: bool) {
     let next = if has_more { conflicts.last().map(|last| (last.bucket, last.key.clone())) } else { None };
-    let page = ConflictsPage { conflicts: conflicts.to_vec(), next, uncompared: 0 };
+    let page = ConflictsPage { conflicts: conflicts.to_vec(), next, uncompared: 0, is_masked: false };
     replay(app, &Response::new(app.state.now_ms, address(node), Ok(vec![Report::Conflicts(page.into())])));
 }
 

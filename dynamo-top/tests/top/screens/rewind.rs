@@ -154,7 +154,8 @@ fn rewinding_shows_past_sibling_markers() {
         ranges.iter().filter(|range| range.mark == Some(Mark::Siblings)).count()
     };
     let mut app = until(20);
-    let mut page = ConflictsPage { conflicts: vec![conflict("a")], next: None, uncompared: 0 };
+    let mut page =
+        ConflictsPage { conflicts: vec![conflict("a")], next: None, uncompared: 0, is_masked: false };
     deliver(&mut app, 20, Report::Conflicts(Box::new(page.clone())));
     (20..30).for_each(|second| fixture::play(&mut app, second));
     page.conflicts.push(conflict("b"));

@@ -120,8 +120,13 @@ impl Attempts {
 
 #[doc(hidden)]
 impl Profile {
-    /// The least privileged credentials for a plane, read from their files.
+    /// The credentials for a plane, read from their files. An operator sees masked keys, so status prefers a usable admin certificate.
     pub fn credentials(&self, plane: Plane) -> Result<Credentials, ProfileError> {
+        if plane == Plane::Status
+            && let Ok(admin) = self.credentials(Plane::Admin)
+        {
+            return Ok(admin);
+        }
         let pair = self.pair_for(plane)?;
         Ok(Credentials::read(&self.ca, &pair.cert, &pair.key)?)
     }
