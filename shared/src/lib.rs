@@ -12,6 +12,7 @@
 //! | [`error`] | Errors returned by nodes |
 //! | [`quantity`] | Parsers for durations and sizes |
 //! | [`shell`], [`suggest`] | Quoting and "did you mean", for messages |
+//! | [`mask`], [`spreadsheet`] | Keys as operators see them, and text in CSV cells |
 //! | [`map`] | The client's view of members, preference lists and buckets |
 //! | [`protocol`] | Versions of the encoding of messages and stored data |
 //! | [`wire`] | Framing and the client, admin and status protocols |
@@ -35,6 +36,7 @@ pub mod redis;
 pub mod risk;
 pub mod sent_once;
 pub mod shell;
+pub mod spreadsheet;
 pub mod suggest;
 pub mod token;
 pub mod wire;

@@ -21,9 +21,6 @@ use crate::text::KeyEncoding;
 /// may lack recent writes. Also exits 3 if a key contains the separator (newline or NUL): that key is skipped
 /// and reported on standard error.
 ///
-/// `-o csv` writes keys exactly. A spreadsheet may run one that starts with `=`, `+`, `-` or `@` as a formula, so import
-/// the column as text.
-///
 /// With replicas per zone, it lists one site, and warns if writes from another may not have arrived.
 #[derive(Debug, Args)]
 pub(super) struct Keys {

@@ -5,6 +5,7 @@
 
 use std::io;
 
+use dynamo_types::spreadsheet;
 use serde_json::{Map, Value};
 
 use crate::text::JsonBytes;
@@ -33,11 +34,11 @@ pub(super) fn with_plain_key(mut row: Map<String, Value>) -> Map<String, Value> 
     row
 }
 
-/// Arrays and objects are written as JSON.
+/// Arrays and objects are written as JSON. Text never becomes a formula.
 pub(super) fn cell(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
-        Value::String(text) => text.clone(),
+        Value::String(text) => spreadsheet::escaped(text).into_owned(),
         other => other.to_string(),
     }
 }

@@ -13,8 +13,8 @@ pub enum Format {
     Json,
     /// One JSON object per line.
     Jsonl,
-    /// Comma-separated values, with a header. New columns are added at the end. Cells are exact, so a
-    /// spreadsheet may run a key such as `=A1+1` as a formula: import the columns as text.
+    /// Comma-separated values, with a header. New columns are added at the end. Text that a
+    /// spreadsheet would run as a formula gets an apostrophe before it, which --from removes.
     Csv,
     /// Names only, one per line.
     Name,

@@ -75,7 +75,7 @@ impl Value {
     /// Formats the value for CSV.
     pub fn machine(&self) -> String {
         match self {
-            Self::Text(text) => text.clone(),
+            Self::Text(text) => dynamo_types::spreadsheet::escaped(text).into_owned(),
             Self::Labelled(id, _) => (*id).to_owned(),
             Self::Rate(rate) | Self::Share(rate) => rate.map_or_default(|rate| rate.to_string()),
             Self::Time(at_ms) => text::stamp(*at_ms),

@@ -1,6 +1,7 @@
 # What jq has and the libraries of jaq leave to its program.
 
-def @csv: [.[] | if isstring then "\"" + gsub("\""; "\"\"") + "\""
+# Unlike jq's, it escapes formulas, as `dynamo_types::spreadsheet` does.
+def @csv: [.[] | if isstring then "\"" + (if test("^'* *[-=+@\t\r\n＝＋－＠]") then "'" else "" end) + gsub("\""; "\"\"") + "\""
   elif . == null then "" elif isarray or isobject then error("not valid in a csv row") else tostring end] | join(",");
 def @tsv: [.[] | if isstring
     then gsub("\\\\"; "\\\\") | gsub("\t"; "\\t") | gsub("\n"; "\\n") | gsub("\r"; "\\r")

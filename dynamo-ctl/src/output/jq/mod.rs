@@ -181,6 +181,7 @@ mod tests {
     #[test]
     fn common_jq_builtins_work() {
         for (filter, result) in [
+            (r#"["=1", "'-1", -1, "a"] | @csv"#, r#""'=1","''-1",-1,"a""#),
             (r#"[.name, .items[0].hints, null, true, "a\"b"] | @csv"#, r#""n1",2,,true,"a""b""#),
             (r#"["a\tb", 1] | @tsv"#, "a\\tb\t1"),
             ("[inputs]", "[]"),

@@ -1,6 +1,7 @@
 //! Extracts keys from CSV.
 
 use csv::{ByteRecord, ReaderBuilder};
+use dynamo_types::spreadsheet::unescaped;
 
 use super::{List, Listed, Parser, Source, check_length, has_mixed_line_ends, json_key};
 
@@ -40,7 +41,7 @@ pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
         list.unterminated = None;
         last_start = start;
         let cell = |column: Option<usize>| record.get(column?);
-        let Some(written) = cell(key).filter(|cell| !cell.is_empty()) else { continue };
+        let Some(written) = cell(key).filter(|cell| !cell.is_empty()).map(unescaped) else { continue };
         // Concatenated files repeat their header. In a single column, that may as well be a key.
         if written.eq_ignore_ascii_case(b"key") && names(&record) == header {
             if header.len() > 1 {

@@ -7,6 +7,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use clap::Args;
 use csv::{ByteRecord, Reader, ReaderBuilder};
+use dynamo_types::spreadsheet;
 use serde_json::Value as Json;
 
 use super::cells::{State, Trimmed, unescape};
@@ -60,6 +61,8 @@ impl Columns {
 pub(super) struct Layout {
     pub(super) separator: u8,
     is_escaped: bool,
+    /// Whether it is the output of `-o csv`, which escapes formulas. In any other table, an apostrophe is data.
+    is_own: bool,
     /// Column names; empty if there is no header.
     names: Vec<String>,
     /// The zero-based index of the header row.
@@ -160,6 +163,7 @@ impl Layout {
         Ok(Self {
             separator,
             is_escaped: wanted.unescape,
+            is_own: ["kind", "schema"].iter().all(|own| names.iter().any(|name| name == own)),
             names: names.clone(),
             header: Some(header),
             key,
@@ -285,6 +289,7 @@ impl Layout {
         }
         let cell = |index: usize| {
             let cell = row.get(index).ok_or_else(|| format!("too few columns ({})", row.len()))?;
+            let cell = if self.is_own { spreadsheet::unescaped(cell) } else { cell };
             let text = std::str::from_utf8(cell).map_err(|_| "invalid UTF-8: save the file as UTF-8")?;
             if self.is_escaped { unescape(text).map(Cow::Owned) } else { Ok(Cow::Borrowed(text)) }
         };
