@@ -163,6 +163,7 @@ struct RecordIn {
     value: Option<InputBytes>,
     members: Option<Vec<InputBytes>>,
     fields: Option<FieldsIn>,
+    #[serde(default, deserialize_with = "deserialize_millis")]
     expires_ms: Option<u64>,
     siblings: Option<Vec<SiblingIn>>,
     replaced_by: Option<Box<SiblingIn>>,
@@ -219,13 +220,9 @@ pub fn plain(
     value: String,
     expires_ms: Option<&str>,
 ) -> Result<Record, String> {
-    let expiry = |text: &str| {
-        let expiry = text.trim().parse();
-        expiry.map_err(|_| format!("expires_ms is `{text}`: expected a Unix timestamp in milliseconds"))
-    };
     let bucket = bucket.map(|name| name.trim().parse().map_err(|error: NotAName| error.to_string()));
     let bucket = bucket.transpose()?;
-    let expires_ms = expires_ms.map(expiry).transpose()?;
+    let expires_ms = expires_ms.map(parse_millis).transpose()?;
     expires_ms.map_or(Ok(()), check_is_millis)?;
     let key = Key::new(key.to_owned()).map_err(|error| error.to_string())?;
     let sibling = ImportSibling {
@@ -275,6 +272,28 @@ impl RecordIn {
         let replaced_by = self.replaced_by.map(|result| result.validate().map(Box::new)).transpose()?;
         Ok(Record { bucket: self.bucket, key, siblings, replaced_by })
     }
+}
+
+/// Accepts a decimal point and an exponent, unless a spreadsheet has dropped digits, as in `1.798E+12`.
+fn parse_millis(text: &str) -> Result<u64, String> {
+    let exact = || {
+        let (number, exponent) = text.trim().split_once(['e', 'E']).unwrap_or((text.trim(), "0"));
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let (shifted, rest) = fraction.split_at_checked(exponent.parse().ok()?)?;
+        format!("{whole}{shifted}").parse().ok().filter(|_| rest.bytes().all(|digit| digit == b'0'))
+    };
+    exact().ok_or_else(|| {
+        format!("expires_ms is `{text}`: expected a Unix timestamp in milliseconds, with all its digits")
+    })
+}
+
+fn deserialize_millis<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+    let text = match serde_json::Value::deserialize(deserializer)? {
+        serde_json::Value::Null => return Ok(None),
+        serde_json::Value::String(text) => text,
+        other => other.to_string(),
+    };
+    parse_millis(&text).map(Some).map_err(serde::de::Error::custom)
 }
 
 /// Rejects a timestamp that is plausible only in another unit. The key would expire immediately or never.
@@ -450,6 +469,22 @@ mod tests {
         assert!(read("1798000000000").is_ok() && read("7").is_ok());
         let exported = br#"{"schema":1,"kind":"record","key":"k","value":"v","expires_ms":1798000000000000}"#;
         assert!(super::read(exported).is_ok(), "it lives that long");
+    }
+
+    #[test]
+    fn an_expiry_may_have_any_exact_notation() {
+        for seed in 0..500_u64 {
+            let expiry = 1_000_000_000_000 + seed.pow(4) * 131;
+            let digits = expiry.to_string();
+            let scientific = format!("{}.{}E+12", &digits[..1], &digits[1..]);
+            for text in [format!("{expiry}.00"), scientific.clone(), format!("\"{expiry}\"")] {
+                let line = format!(r#"{{"key":"k","value":"v","expires_ms":{text}}}"#);
+                let Ok(Line::Record(record)) = read(line.as_bytes()) else { panic!("{line}") };
+                assert_eq!(record.siblings[0].expires_ms, Some(expiry));
+            }
+            assert_eq!(parse_millis(&scientific), Ok(expiry));
+            assert!(parse_millis(&format!("{expiry}.5")).is_err());
+        }
     }
 
     /// Truncates and corrupts a line at every offset. Parsing must never panic.

@@ -10,7 +10,15 @@ const KNOWN_COLUMNS: [&str; 9] =
     ["key", "bucket", "value", "expires_ms", "kind", "schema", "bytes", "siblings", "key_bytes"];
 
 pub(super) fn has_header(input: &[u8]) -> bool {
-    header(input).is_some()
+    header(without_separator_line(input)).is_some()
+}
+
+/// Excel takes the delimiter from a first line such as `sep=,`.
+fn without_separator_line(input: &[u8]) -> &[u8] {
+    match input.strip_prefix(b"sep=") {
+        Some([_, b'\r', b'\n', rest @ ..] | [_, b'\n' | b'\r', rest @ ..]) => rest,
+        _ => input,
+    }
 }
 
 /// The delimiter under which the first line has a `key` column, and the column names.
@@ -26,6 +34,8 @@ fn names(record: &ByteRecord) -> Vec<String> {
 }
 
 pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
+    let lines_before = u64::from(without_separator_line(input).len() < input.len());
+    let input = without_separator_line(input);
     let (delimiter, header) = header(input).ok_or("the first line has no `key` column")?;
     if matches!(header.as_slice(), [_, kind, schema] | [_, kind, schema, _] if kind == "key" && schema.parse::<u32>().is_ok())
     {
@@ -35,9 +45,16 @@ pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
         .map(|wanted| header.iter().position(|name| name == wanted));
     let mut list = List::default();
     let mut last_start = 0;
-    for record in ReaderBuilder::new().delimiter(delimiter).from_reader(input).byte_records() {
+    for record in ReaderBuilder::new().delimiter(delimiter).flexible(true).from_reader(input).byte_records() {
         let record = record.map_err(|error| error.to_string())?;
         let (line, start) = record.position().map_or((0, 0), |position| (position.line(), position.byte()));
+        let at_line = |error| format!("line {}: {error}", line + lines_before);
+        if record.len() != header.len() {
+            if record.as_slice().trim_ascii().is_empty() {
+                continue;
+            }
+            return Err(at_line(format!("expected {} fields, found {}", header.len(), record.len())));
+        }
         list.unterminated = None;
         last_start = start;
         let cell = |column: Option<usize>| record.get(column?);
@@ -54,7 +71,6 @@ pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
         let wraps_text = !is_listing && bucket.or(kind).is_some();
         let binary = serde_json::from_slice(written).ok().and_then(|bytes| json_key(&bytes).ok());
         let binary = binary.filter(|key| wraps_text || str::from_utf8(key.as_bytes()).is_err());
-        let at_line = |error| format!("line {line}: {error}");
         let source = cell(bucket).map(|name| Source::parse(name, is_listing, list.keys.last()));
         let source = source.transpose().map_err(at_line)?;
         let key = binary.map_or_else(|| parser.key(written), Ok).map_err(at_line)?;
@@ -70,7 +86,10 @@ pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
     list.is_ambiguous |= if header.len() == 1 {
         input.contains(&b'"') || has_mixed_line_ends(input)
     } else {
-        kind.and(schema).is_none() && !header.iter().all(|name| KNOWN_COLUMNS.contains(&name.as_str()))
+        let is_known =
+            kind.and(schema).is_some() || header.iter().all(|name| KNOWN_COLUMNS.contains(&name.as_str()));
+        let is_title = |name: &String| name.starts_with(char::is_alphabetic);
+        !is_known && (delimiter == b'|' || !header.iter().all(is_title))
     };
     Ok(list)
 }

@@ -91,6 +91,16 @@ fn random_keys_round_trip_and_random_input_never_panics() {
 }
 
 #[test]
+fn csv_is_read_as_spreadsheets_save_it() {
+    for input in
+        ["key,note\na,x\nb,y\n", "key,bucket\na,c\n  \nb,c\n", "sep=;\r\nkey;value\r\na;1\r\nb;2\r\n"]
+    {
+        assert_eq!(parse(input.as_bytes(), None).unwrap(), [b"a", b"b"], "{input}");
+    }
+    assert_eq!(parse(b"key\n'=a\n''-\n'b\n", None).unwrap(), [b"=a", b"'-", b"'b"]);
+}
+
+#[test]
 fn ambiguous_input_needs_a_format() {
     for (input, format) in [
         (r#"["a","b"]"#, ListFormat::Json),

@@ -126,7 +126,14 @@ fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout
     let end = if is_whole { None } else { start.iter().rposition(|byte| *byte == b'\n') };
     let lines = start.get(..end.unwrap_or(start.len())).unwrap_or_default();
     decode(lines).map_err(|error| error.to_string())?;
-    Layout::of(lines, &wanted.columns, separators)
+    Layout::of(lines, &wanted.columns, separators).map_err(|error| {
+        // A key may start with `#` too, so such lines are never skipped.
+        if lines.starts_with(b"#") {
+            format!("{error}; a table cannot have comments, so remove those with `grep -v '^#'`")
+        } else {
+            error
+        }
+    })
 }
 
 /// Reads the first line of JSON, or enough of a table to detect its layout. Stops early for JSON, whose lines
@@ -317,6 +324,20 @@ mod tests {
                 "{error}"
             );
         }
+    }
+
+    #[test]
+    fn padding_and_comments_are_named_as_the_cause() {
+        let padded = read("key, value\na,\"milk, eggs\"\nb, bread\n").unwrap_err();
+        assert!(padded.contains("--trim"), "{padded}");
+        let commented = read_with(b"# Countries\n#code\tname\nAD\tAndorra\n", &columns(None, None, true));
+        assert!(commented.unwrap_err().contains("cannot have comments"));
+    }
+
+    #[test]
+    fn only_our_own_csv_loses_its_formula_escapes() {
+        assert_eq!(read("key,kind,schema,value\n'=a,x,1,''-1\n"), Ok(vec![(2, "=a".into(), "'-1".into())]));
+        assert_eq!(read("key,value\na,'-1'\n"), Ok(vec![(2, "a".into(), "'-1'".into())]));
     }
 
     #[test]

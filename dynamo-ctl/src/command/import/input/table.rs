@@ -125,11 +125,12 @@ impl Layout {
     fn unless_padded(self, start: &[u8]) -> Result<Self, String> {
         let Some(header) = self.header else { return Ok(self) };
         let rows = reader(start, self.separator).into_byte_records().map_while(Result::ok);
-        let rows: Vec<_> = rows.skip(header).filter(|row| row.len() > 1).take(2).collect();
+        let rows: Vec<_> = rows.skip(header).filter(|row| row.len() > 1).collect();
         let is_used = |index: usize| index == self.key || self.value.is_none_or(|value| value == index);
         let is_padded = |index: usize| {
             let cells = rows.iter().filter_map(|row| row.get(index));
-            cells.filter(|cell| cell.starts_with(b" ") || cell.ends_with(b" ")).count() == 2
+            let mut padded = cells.map(|cell| cell.starts_with(b" ") || cell.ends_with(b" "));
+            padded.next() == Some(true) && padded.any(|is_padded| is_padded)
         };
         match self.names.iter().enumerate().find(|&(index, _)| is_used(index) && is_padded(index)) {
             Some((_, name)) => Err(format!(
