@@ -1,4 +1,4 @@
-//! The cluster's record of what its files have declared. `apply` resets and deletes only that, so changes made by hand survive it.
+//! The cluster's record of what its files have declared. `apply` resets only that, so changes made by hand survive it.
 
 use dynamo_types::level::Durability;
 use dynamo_types::quorum::Quorum;
@@ -14,17 +14,15 @@ pub(super) async fn fetch(members: &Members) -> Result<Declarations, Problem> {
     members.fetch(&Query::Declarations).await
 }
 
-/// Records a file that has been applied. A bucket that it omits stays declared, so that a later --remove deletes it.
+/// Records a file that has been applied.
 pub(super) async fn record(app: &mut App, file: &ClusterFile) -> Result<(), Stop> {
     let members = Members::find(app).await?;
     let before = fetch(&members).await?;
-    let mut buckets = members.buckets().await?;
-    buckets.retain(|id, bucket| before.buckets.contains(id) || file.buckets.contains_key(&bucket.name));
     let settings =
         SETTINGS.into_iter().zip(Wanted::of(file, &Declarations::default(), DEFAULT_REPLICAS).are_set());
     let after = Declarations {
         settings: settings.filter(|(_, is_set)| *is_set).map(|(key, _)| key.to_owned()).collect(),
-        buckets: buckets.into_keys().collect(),
+        ..Declarations::default()
     };
     if after != before {
         members.apply(app, &Command::Declare(after), &["status"]).await?;

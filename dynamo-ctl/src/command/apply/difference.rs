@@ -18,7 +18,7 @@ use crate::schema::replication::per_zone;
 use crate::settings::bucket;
 use crate::settings::defaults;
 use crate::settings::effects::{self, Settings};
-use crate::settings::key_count::{KeyCount, check_empty};
+use crate::settings::key_count::check_empty;
 
 const NOT_IN_FILE: &str = "not in the file; --remove removes it";
 
@@ -71,21 +71,13 @@ pub(super) struct BucketChange {
     pub(super) after: BucketConfig,
 }
 
-/// A bucket that the file does not list.
-pub(super) struct ExtraBucket {
-    pub(super) id: BucketId,
-    pub(super) name: Name,
-    /// Whether an earlier file listed it. Otherwise it may be deleted only while it is empty.
-    pub(super) is_declared: bool,
-}
-
 #[derive(Default)]
 pub(super) struct Difference {
     pub(super) rows: Vec<Row>,
     pub(super) settings: Wanted,
     pub(super) ring: PlanQuery,
     pub(super) buckets: Vec<BucketChange>,
-    pub(super) deleted: Vec<ExtraBucket>,
+    pub(super) deleted: Vec<(BucketId, Name)>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -148,8 +140,7 @@ impl Difference {
         difference.add_effects(members, &settings, &buckets).await;
         for (id, BucketConfig { name, .. }) in buckets {
             if !file.buckets.contains_key(&name) && !is_implicit(&name) {
-                let extra = ExtraBucket { id, name, is_declared: declared.buckets.contains(&id) };
-                difference.add_extra_bucket(app, members, extra, removes).await;
+                difference.add_extra_bucket(app, members, (id, name), removes).await;
             }
         }
         Ok(difference)
@@ -357,22 +348,18 @@ impl Difference {
         &mut self,
         app: &mut App,
         members: &Members,
-        bucket: ExtraBucket,
+        bucket: (BucketId, Name),
         removes: bool,
     ) {
-        let name = &bucket.name;
+        let name = &bucket.1;
         let by_hand = app.output.aimed(&format!("to delete it, run `dynamo-ctl bucket delete {name}`"));
-        let (action, detail) = match (removes, bucket.is_declared) {
-            (false, true) => (Action::Keep, NOT_IN_FILE.to_owned()),
-            (false, false) => (Action::Keep, format!("not in the file; {by_hand}")),
-            (true, true) => (
-                Action::Remove,
-                format!("it has {}; this cannot be undone", KeyCount::of(app, members, name).await),
-            ),
-            (true, false) => match check_empty(app, members, name).await {
+        let (action, detail) = if removes {
+            match check_empty(app, members, name).await {
                 Ok(()) => (Action::Remove, "it has no keys".to_owned()),
-                Err(why) => (Action::Keep, format!("no file has declared it, and {why}; {by_hand}")),
-            },
+                Err(why) => (Action::Keep, format!("not in the file, but {why}; {by_hand}")),
+            }
+        } else {
+            (Action::Keep, format!("not in the file; {by_hand}"))
         };
         self.add(action, "bucket", name, detail);
         self.deleted.extend((action == Action::Remove).then_some(bucket));

@@ -10,7 +10,7 @@ use dynamo_types::wire::replication::PlanQuery;
 use dynamo_types::wire::settings::BucketConfig;
 
 use self::bootstrap::Bootstrap;
-use self::difference::{Action, BucketChange, Difference, ExtraBucket, Row, lost_members};
+use self::difference::{Action, BucketChange, Difference, Row, lost_members};
 use self::ring_change::RingChange;
 use crate::app::consent::{Confirm, announce, confirm_on_tty};
 use crate::cluster_file::ClusterFile;
@@ -33,8 +33,8 @@ use crate::staging::report;
 /// Redis databases are left alone unless the file lists them. A removed node that is down is declared lost, also during a ring
 /// change, unless that could lose acknowledged writes.
 ///
-/// The cluster records what each file declares. A bucket with keys is deleted, and an omitted cluster setting is reset, only if an
-/// earlier file declared it. Otherwise its row shows the command that would. A listed bucket's omitted settings are always reset.
+/// A bucket that has keys is never deleted: use `bucket delete`. An omitted cluster setting is reset only if an earlier file
+/// declared it. Otherwise its row shows the command that would. A listed bucket's omitted settings are always reset.
 ///
 /// A node's address and ports change only when you install its bundle again and restart it. If they differ, or if a node does not
 /// respond, the exit status is 3.
@@ -50,7 +50,7 @@ pub(crate) struct Apply {
     /// Exit 10 if the cluster differs from the file.
     #[arg(long, requires = "dry_run")]
     exit_code: bool,
-    /// Decommission the nodes that are not in the file, and delete such buckets if they are empty or were in an earlier file.
+    /// Decommission the nodes that are not in the file, and delete such buckets if they are empty.
     #[arg(long)]
     remove: bool,
     /// Do not ask for confirmation, except to remove something.
@@ -268,10 +268,13 @@ impl Apply {
                 .await?;
         }
         configure_buckets(app, &members, late).await?;
-        for ExtraBucket { id, name, is_declared } in &difference.deleted {
+        for (id, name) in &difference.deleted {
             // An application may have written to it during the prompt or the ring change.
-            if !is_declared && let Err(why) = check_empty(app, &members, name).await {
-                return Err(Problem::refused(format!("bucket {name} was not deleted")).because(why).into());
+            if let Err(why) = check_empty(app, &members, name).await {
+                let problem = Problem::refused(format!("bucket {name} was not deleted")).because(why);
+                return Err(problem
+                    .with_hint(format!("to delete it, run `dynamo-ctl bucket delete {name}`"))
+                    .into());
             }
             members.apply(app, &Command::DeleteBucket { bucket: *id }, &["bucket list"]).await?;
         }

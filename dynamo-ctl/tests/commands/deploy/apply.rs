@@ -40,13 +40,17 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
     hosts.admin(0, "dynamo-ctl cluster export > exported.toml");
     hosts.admin(0, "grep -x 'w = 3' exported.toml && grep -x 'strict = true' exported.toml");
 
-    // Once a file has declared them, omitting them resets the settings, and --remove deletes the bucket.
+    // Once a file has declared them, omitting them resets the settings. The bucket stays while it has keys.
     hosts.admin(0, "dynamo-ctl apply exported.toml");
     let reset = hosts.admin(0, "dynamo-ctl apply cluster.toml --yes");
     assert!(reset.stderr.contains("w 3 -> 2, strict true -> false"), "{}", reset.stderr);
     assert_eq!(hosts.admin(0, "dynamo-ctl get --bucket extra key").text(), "kept");
-    let removed = hosts.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
-    assert!(removed.stderr.contains("remove bucket extra: it has 1 key"), "{}", removed.stderr);
+    let kept = hosts.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
+    assert!(kept.text().contains("bucket delete extra"), "{}", kept.text());
+    hosts.admin(
+        0,
+        "dynamo-ctl delete --bucket extra key && dynamo-ctl apply cluster.toml --remove --confirm first",
+    );
     hosts.admin(0, CHECK);
     assert_eq!(
         hosts.admin(0, "dynamo-ctl bucket list -o name | sort").text(),
@@ -115,7 +119,12 @@ fn changes_by_hand_survive_and_a_partial_view_proves_nothing() {
     let hosts = FakeHosts::with_three_nodes();
     hosts.admin(0, "dynamo-ctl cluster set --replicas 2 && dynamo-ctl plan commit --yes --wait");
     hosts.admin(0, "dynamo-ctl bucket delete sessions --confirm sessions && dynamo-ctl bucket set sessions");
-    hosts.admin(0, "dynamo-ctl put -b sessions key kept && sed -i s/sessions/carts/ cluster.toml");
+    hosts.admin(
+        0,
+        "dynamo-ctl put -b sessions key kept && sed -i s/bucket.sessions/bucket.carts/ cluster.toml",
+    );
+    assert!(hosts.admin(2, CHECK).stderr.contains("has no [bucket.sessions]"));
+    hosts.admin(0, "sed -i /^databases/d cluster.toml");
     hosts.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
     hosts.admin(
         0,
