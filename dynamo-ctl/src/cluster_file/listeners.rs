@@ -1,5 +1,6 @@
 //! The addresses and names that a running node was configured with.
 
+use dynamo_types::redis::DATABASES_SERVICE;
 use dynamo_types::wire::node::ConfigurationReport;
 use futures_util::future::join_all;
 
@@ -11,6 +12,8 @@ pub(crate) struct Listeners {
     pub(crate) address: String,
     /// The HTTP and Redis ports; 0 if closed.
     pub(crate) ports: [u16; 2],
+    /// The bucket of each Redis database; empty for the default buckets.
+    pub(crate) databases: Vec<Name>,
     /// The host names and IP addresses in its certificate.
     pub(crate) names: Vec<String>,
 }
@@ -34,6 +37,7 @@ pub(crate) async fn of_members(members: &Members, timeout: Duration) -> Vec<(&No
         };
         Some(Listeners {
             address,
+            databases: serde_json::from_str(value(DATABASES_SERVICE)).unwrap_or_default(),
             names: members.observer().certificate_names(node.address).await?,
             ports: ["gateway.http_listen", "gateway.redis_listen"].map(|name| port(value(name)).unwrap_or(0)),
         })

@@ -56,6 +56,8 @@ impl Contents {
 pub(crate) struct Gateway {
     pub(crate) http_port: Option<u16>,
     pub(crate) redis_port: Option<u16>,
+    /// The bucket of each Redis database. An empty list selects the default buckets.
+    pub(crate) databases: Option<Vec<Name>>,
     /// More host names for every node's certificate, such as a load balancer's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) names: Vec<String>,
@@ -138,6 +140,7 @@ impl ClusterFile {
             .map_err(|error| source.error(&["partitions"], error))?;
         let file = Self { contents, quorum, partitions, source };
         file.check_nodes()?;
+        file.check_databases()?;
         for (name, bucket) in &file.buckets {
             bucket
                 .config(name, quorum.n(), None)
@@ -202,6 +205,21 @@ impl ClusterFile {
             }
         }
         Ok(())
+    }
+
+    /// The first write creates only the default buckets.
+    fn check_databases(&self) -> Result<(), Problem> {
+        let mut databases = self.databases().into_iter().flatten();
+        match databases.find(|name| !self.buckets.contains_key(*name) && !bucket::is_implicit(name)) {
+            Some(name) => {
+                Err(self.error(&["gateway", "databases"], format!("the file has no [bucket.{name}]; add it")))
+            }
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn databases(&self) -> Option<&[Name]> {
+        self.gateway.as_ref()?.databases.as_deref()
     }
 
     /// A node's HTTP and Redis ports.

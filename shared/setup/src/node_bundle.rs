@@ -19,6 +19,8 @@ pub struct NodeBundle {
     pub http_port: Option<u16>,
     /// Like `http_port`.
     pub redis_port: Option<u16>,
+    /// The bucket of each Redis database. `None` leaves the node's setting alone.
+    pub databases: Option<Vec<Name>>,
     pub ca: String,
     pub certificate: String,
     /// Last, so that a truncated file does not parse.
@@ -61,6 +63,7 @@ mod tests {
             seeds: vec!["a.example:7400".into()],
             http_port: None,
             redis_port: Some(6380),
+            databases: Some(vec!["sessions".parse().unwrap()]),
             ca: pem("CERTIFICATE"),
             certificate: pem("CERTIFICATE"),
             key: pem("PRIVATE KEY"),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use dynamo_types::quorum::Quorum;
+use dynamo_types::redis::describe_databases;
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::replication::PlanQuery;
@@ -240,11 +241,14 @@ impl Difference {
                 .zip(listeners.ports.into_iter().zip(file.ports(entry)));
             let ports =
                 ports.filter_map(|(key, (own, wanted))| Some((key, (own.to_string(), wanted?.to_string()))));
+            let databases = file.databases().map(|wanted| {
+                ("databases", (describe_databases(&listeners.databases), describe_databases(wanted)))
+            });
             self.add_changes(
                 Action::Install,
                 "node",
                 &node.name,
-                ports.chain([("address", (address, entry.address.clone()))]),
+                ports.chain([("address", (address, entry.address.clone()))]).chain(databases),
             );
             let missing: Vec<String> =
                 file.gateway_names().into_iter().filter(|name| !listeners.names.contains(name)).collect();

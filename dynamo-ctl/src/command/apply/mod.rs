@@ -36,7 +36,7 @@ use crate::staging::report;
 /// A bucket that has keys is never deleted: use `bucket delete`. An omitted cluster setting is reset only if an earlier file
 /// declared it. Otherwise its row shows the command that would. A listed bucket's omitted settings are always reset.
 ///
-/// A node's address and ports change only when you install its bundle again and restart it. If they differ, or if a node does not
+/// A node's address, ports and Redis databases change only when you install its bundle again and restart it. If they differ, or if a node does not
 /// respond, the exit status is 3.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "command-line flags")]
@@ -123,7 +123,7 @@ impl Subcommand for Apply {
         let head = Applied { cluster: file.name.clone(), dry_run: self.dry_run, changed };
         app.output.document(&Document { kind: "apply", head, lines: vec![line], items: difference.rows })?;
         if needs_install {
-            app.output.note("for the nodes marked `install`, run `dynamo-ctl cluster prepare`, and install their bundles; a changed address or port also needs `dynamo-ctl node restart`");
+            app.output.note("for the nodes marked `install`, run `dynamo-ctl cluster prepare`, and install their bundles; a changed address, port or list of databases also needs `dynamo-ctl node restart`");
         }
         Ok(exit)
     }

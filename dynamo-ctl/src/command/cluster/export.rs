@@ -40,6 +40,9 @@ impl Subcommand for ClusterExport {
         let common =
             ports.first().copied().flatten().filter(|first| ports.iter().all(|ports| *ports == Some(*first)));
         let mut names = shared_names(found.iter().filter_map(|(_, listeners)| listeners.as_ref()));
+        let mut lists = found.iter().filter_map(|(_, listeners)| Some(&listeners.as_ref()?.databases));
+        let databases =
+            lists.next().filter(|first| !first.is_empty() && lists.all(|list| list == *first)).cloned();
         let mut nodes = BTreeMap::new();
         for (node, listeners) in found {
             if listeners.is_none() {
@@ -61,6 +64,8 @@ impl Subcommand for ClusterExport {
         let [http_port, redis_port] = common.map_or([None; 2], |ports| ports.map(Some));
         let settings = members.settings().await?;
         let buckets = members.buckets().await?;
+        let exists = |name: &Name| is_implicit(name) || buckets.values().any(|bucket| bucket.name == *name);
+        let databases = databases.filter(|list| list.iter().all(exists));
         let replicas = members.view.quorum.n();
         let majority = Quorum::majority(replicas).ok().map(Quorum::r);
         let buckets = buckets.values().map(|bucket| (bucket.name.clone(), BucketEntry::of(bucket)));
@@ -74,7 +79,7 @@ impl Subcommand for ClusterExport {
             w: Some(settings.w).filter(|w| Some(*w) != majority),
             strict: settings.strict.then_some(true),
             durability: Some(settings.durability).filter(|durability| *durability != Durability::Synced),
-            gateway: Some(Gateway { http_port, redis_port, names })
+            gateway: Some(Gateway { http_port, redis_port, databases, names })
                 .filter(|gateway| *gateway != Gateway::default()),
             nodes,
             buckets: buckets

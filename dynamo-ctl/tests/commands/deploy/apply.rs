@@ -68,7 +68,7 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
     // An invalid line stops the valid changes before it too.
     hosts.admin(0, r#"sed 's/"1h"/"5h"/; s/zone = "rack-3"/weight = 0/' cluster.toml > bad.toml"#);
     assert!(
-        hosts.admin(2, "dynamo-ctl apply bad.toml --yes").stderr.contains("bad.toml:14: node.node-c.weight")
+        hosts.admin(2, "dynamo-ctl apply bad.toml --yes").stderr.contains("bad.toml:16: node.node-c.weight")
     );
     hosts.admin(0, CHECK);
 
@@ -85,8 +85,12 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
     assert_eq!(hosts.admin(0, "dynamo-ctl op list --jq '.items | length'").text().trim(), "1");
     assert_eq!(hosts.admin(0, "dynamo-ctl get greeting").text(), "hello");
 
-    hosts.admin(0, "sed -i s/6380/6381/ cluster.toml && rm -r bundles");
-    assert!(hosts.admin(3, "dynamo-ctl apply cluster.toml --yes").text().contains("redis_port 6380 -> 6381"));
+    hosts.admin(0, r#"sed -i 's/6380/6381/; s/"sessions"/&, "default"/' cluster.toml && rm -r bundles"#);
+    let drift = hosts.admin(3, "dynamo-ctl apply cluster.toml --yes");
+    assert!(
+        drift.text().contains("redis_port 6380 -> 6381, databases sessions -> sessions,default"),
+        "{drift:?}"
+    );
     hosts.admin(0, "dynamo-ctl cluster prepare cluster.toml");
     let installed = hosts.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
     assert!(installed.text().contains("needs `dynamo-ctl node restart`"), "{}", installed.text());

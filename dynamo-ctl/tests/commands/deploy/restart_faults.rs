@@ -124,7 +124,8 @@ fn a_reader_can_back_up_but_cannot_write_through_any_interface() {
         assert!(redis("backup", line).contains("is read-only"), "{line}");
     }
     assert_eq!(redis("admin", "get key"), "kept\n");
-    hosts.admin(0, "dynamo-ctl keys --bucket default | wc -l | grep -x 1 && dynamo-ctl keys --bucket sessions | wc -l | grep -x 1");
+    hosts.admin(0, "dynamo-ctl keys --bucket default | wc -l | grep -x 1 && dynamo-ctl keys --bucket sessions | wc -l | grep -x 2");
+    assert_eq!(hosts.admin(0, "dynamo-ctl get --bucket sessions key").text(), "kept");
     assert_eq!(hosts.admin(0, "dynamo-ctl get greeting").text(), "hello");
 }
 

@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use dynamo_setup::NodeBundle;
+use dynamo_types::id::Name;
 use toml_edit::{DocumentMut, Item, Table, TableLike, Value};
 
 /// The text of the file with the bundle's settings. `data_dir` applies if the file has none.
@@ -37,6 +38,9 @@ pub(super) fn updated(text: &str, bundle: &NodeBundle, data_dir: &str) -> Result
             Some(0) => _ = table(top, "gateway")?.remove(key),
             Some(port) => _ = set_listen(table(top, "gateway")?, key, SocketAddr::new(listen.ip(), port)),
         }
+    }
+    if let Some(databases) = &bundle.databases {
+        set(table(top, "gateway")?, "databases", databases.iter().map(Name::as_str).collect::<Value>());
     }
     Ok(document.to_string())
 }
@@ -84,7 +88,9 @@ mod tests {
         let address = address.to_owned();
         let zone = "rack-1".parse().unwrap();
         let seeds = vec!["192.0.2.2:7400".to_owned()];
-        let bundle = NodeBundle { address, zone, seeds, http_port: None, redis_port, ca, certificate, key };
+        let databases = redis_port.map(|_| vec!["sessions".parse().unwrap()]);
+        let bundle =
+            NodeBundle { address, zone, seeds, http_port: None, redis_port, databases, ca, certificate, key };
         let text = updated(text, &bundle, "/data").unwrap();
         assert_eq!(updated(&text, &bundle, "/other").unwrap(), text, "repeating it changes nothing");
         let config = Config::parse(&text, Path::new("node.toml")).unwrap();
@@ -100,6 +106,7 @@ mod tests {
         );
         assert_eq!((config.listen.to_string(), config.advertise), ("192.0.2.1:7400".into(), None));
         assert_eq!(config.gateway.redis_listen.unwrap().to_string(), "192.0.2.1:6380");
+        assert_eq!(config.gateway.databases, ["sessions".parse().unwrap()]);
         assert_eq!(
             (config.data_dir.to_str(), config.http.listen.unwrap().port()),
             (Some("/var/lib/dynamo"), 9107)

@@ -87,6 +87,7 @@ impl Bundling<'_> {
             seeds,
             http_port,
             redis_port,
+            databases: self.file.databases().map(<[Name]>::to_vec),
             ca: self.ca.to_owned(),
             certificate,
             key,
