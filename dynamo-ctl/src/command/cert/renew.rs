@@ -142,6 +142,9 @@ impl CertRenew {
 
 /// Replaces the certificate and key, keeping the previous files as `*.old`.
 fn write(issued: &Issued, certificate: &Path, key: &Path) -> Result<(), Problem> {
+    // Others may read the target of a link.
+    let [certificate, key] =
+        &[certificate, key].map(|path| path.canonicalize().unwrap_or_else(|_| path.to_owned()));
     for path in [certificate, key] {
         if path.exists() {
             let old = path.with_added_extension("old");

@@ -67,6 +67,8 @@ impl Subcommand for CertRetire {
 
 /// Replaces the file atomically, keeping the previous one as `*.old`.
 fn write(certificate: &Path, pem: &str) -> Result<(), Problem> {
+    // Others may read the target of a link.
+    let certificate = &certificate.canonicalize().unwrap_or_else(|_| certificate.to_owned());
     let old = certificate.with_added_extension("old");
     dynamo_files::copy(certificate, &old).map_err(|error| Problem::file("write", &old, &error))?;
     dynamo_files::write(certificate, pem, 0o644).map_err(|error| Problem::file("write", certificate, &error))
