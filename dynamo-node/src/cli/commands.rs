@@ -83,7 +83,7 @@ async fn start(config: &Config) -> Result<Daemon, FatalError> {
     let checked = tokio::task::spawn_blocking(move || data_disk::check(&own)).await.map_err(|error| {
         FatalError::new(Exit::Failed, "cannot check the data disk", &error, "start the node again")
     })?;
-    checked.inspect_err(|fatal| systemd::notify(&[NotifyState::Status(&fatal.cause)]))?;
+    checked.inspect_err(|fatal| _ = systemd::notify(&[NotifyState::Status(&fatal.cause)]))?;
     Ok(Box::pin(Daemon::start(config.clone())).await?)
 }
 

@@ -18,11 +18,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A node that needs other nodes before it can serve counts as started after this long. They may be started after it.
 const READY_TIMEOUT: Duration = Duration::from_secs(20);
 
-pub(crate) fn notify(states: &[NotifyState<'_>]) {
-    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
-    if let Err(error) = send(&socket, states) {
-        tracing::debug!(%error, "cannot notify systemd");
-    }
+/// Returns whether the message was sent.
+pub(crate) fn notify(states: &[NotifyState<'_>]) -> bool {
+    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return false };
+    send(&socket, states).inspect_err(|error| tracing::debug!(%error, "cannot notify systemd")).is_ok()
 }
 
 /// Replaces `sd_notify::notify`, which treats an abstract socket name (`@name`) as a path.
@@ -33,7 +32,10 @@ fn send(socket: &OsStr, states: &[NotifyState<'_>]) -> io::Result<()> {
         _ => SocketAddr::from_pathname(socket)?,
     };
     let message: String = states.iter().map(|state| state.to_string() + "\n").collect();
-    UnixDatagram::unbound()?.send_to_addr(message.as_bytes(), &address).map(drop)
+    let socket = UnixDatagram::unbound()?;
+    // A socket that nobody reads must not stop the node.
+    socket.set_nonblocking(true)?;
+    socket.send_to_addr(message.as_bytes(), &address).map(drop)
 }
 
 /// Reports readiness and the status line, and feeds the watchdog for as long as the core runs.
@@ -56,8 +58,7 @@ pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> ! {
             last_status = status;
         }
         if !is_ready && (unready.is_none() || !is_member || began.elapsed() >= READY_TIMEOUT) {
-            is_ready = true;
-            notify(&[NotifyState::Ready]);
+            is_ready = notify(&[NotifyState::Ready]);
         }
         if lifecycle.stalled().is_none() && feed_every.is_some_and(|every| fed.elapsed() >= every) {
             fed = Instant::now();
@@ -70,6 +71,15 @@ pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> ! {
 #[cfg(target_os = "linux")]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_full_socket_does_not_block() {
+        let name = format!("dynamo-test-{}", getrandom::u64().unwrap());
+        let _unread = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
+        let mut results =
+            std::iter::repeat_with(|| send(format!("@{name}").as_ref(), &[NotifyState::Watchdog]));
+        assert_eq!(results.find_map(Result::err).unwrap().kind(), io::ErrorKind::WouldBlock);
+    }
 
     #[test]
     fn an_abstract_socket_is_notified() {
