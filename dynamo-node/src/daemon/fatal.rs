@@ -67,7 +67,7 @@ impl fmt::Display for FatalError {
 }
 
 fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    dynamo_types::shell::printable(&text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 impl From<ConfigError> for FatalError {
