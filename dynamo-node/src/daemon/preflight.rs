@@ -174,6 +174,13 @@ fn check_files(dir: &Path) -> Result<(), FatalError> {
 fn check_writable(dir: &Path) -> io::Result<()> {
     match fs::metadata(dir) {
         Ok(found) if !found.is_dir() => Err(ErrorKind::NotADirectory.into()),
+        // Root passes the check below even in /proc.
+        Ok(_)
+            if cfg!(target_os = "linux")
+                && ["/proc", "/sys"].iter().any(|kernel| dir.starts_with(kernel)) =>
+        {
+            Err(ErrorKind::ReadOnlyFilesystem.into())
+        }
         Ok(_) => Ok(access(dir, Access::WRITE_OK | Access::EXEC_OK)?),
         Err(error) if error.kind() == ErrorKind::NotFound => match dir.parent() {
             Some(parent) if parent.as_os_str().is_empty() => check_writable(Path::new(".")),
