@@ -29,6 +29,8 @@ spec:
   # `replicas` is left to `kubectl scale`, so that applying this file never stops a member that has joined since.
   serviceName: dynamo-peers
   podManagementPolicy: Parallel
+  # A rolling update ignores the disruption budget, and would stop a second node while one is unready. Evict the pods instead.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: dynamo } }
   template:
     metadata: { labels: { app: dynamo } }
