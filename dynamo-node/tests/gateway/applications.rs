@@ -18,7 +18,11 @@ pub(crate) const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, do
 
 /// The first program in this language on the man page, with the cluster's addresses.
 fn example(cluster: &Cluster, language: &str) -> String {
-    let source = HTTP_PAGE.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
+    example_in(HTTP_PAGE, cluster, language)
+}
+
+fn example_in(section: &str, cluster: &Cluster, language: &str) -> String {
+    let source = section.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
     let with_node = |source: String, node: usize| {
         source.replace(&format!("127.0.0.1:{}", 7699 + node), &cluster.gateway(node, "http"))
     };
@@ -53,6 +57,34 @@ fn the_carts_of_the_manual_lose_nothing() {
     fs::write(lab.path().join("cart.py"), example(&cluster, "python")).unwrap();
     script(&lab, &cluster, "cart_model");
     script(&lab, &cluster, "cart_failover");
+}
+
+#[test]
+fn the_carts_of_the_manual_take_additions_without_a_read_quorum() {
+    let lab = Lab::new();
+    lab.require("type curl jq node python3");
+    let cluster = lab.dev(&["--nodes", "5", "--partitions", "32"]);
+    for (language, file) in [("sh", "cart.sh"), ("js", "cart.js"), ("python", "cart.py")] {
+        fs::write(lab.path().join(file), example(&cluster, language)).unwrap();
+    }
+    script(&lab, &cluster, "cart_outage");
+}
+
+#[test]
+fn the_sessions_of_the_manual_follow_their_model_through_a_cut_and_a_kill() {
+    let lab = Lab::new();
+    lab.require("type python3");
+    let cluster = lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]);
+    let section = HTTP_PAGE.split_once("## Sessions").unwrap().1;
+    fs::write(lab.path().join("sessions.py"), example_in(section, &cluster, "python")).unwrap();
+    script(&lab, &cluster, "session_model");
+}
+
+#[test]
+fn keys_stay_text_in_every_shell() {
+    let lab = Lab::new();
+    lab.require("type python3 zsh fish");
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "hostile_keys");
 }
 
 #[test]
