@@ -12,6 +12,7 @@ mod client_reports;
 mod cluster;
 mod conditional_api;
 mod conflicts;
+mod defaults;
 mod deploy;
 mod doctor;
 mod dump;

@@ -33,3 +33,13 @@ fn http_writes_honour_preconditions() {
     cluster.terminate(3);
     script(&lab, &cluster, "conditional_http_minority");
 }
+
+#[test]
+fn a_context_protects_later_writes_and_patch_changes_only_the_ttl() {
+    let lab = Lab::new();
+    lab.require("type python3");
+    let cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
+    lab.ctl(&["bucket", "set", "shop", "--create", "--conflicts", "lww"]).expect_code(0);
+    lab.ctl(&["bucket", "set", "exact", "--linearizable"]).expect_code(0);
+    script(&lab, &cluster, "contexts");
+}
