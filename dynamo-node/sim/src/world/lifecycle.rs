@@ -57,6 +57,8 @@ impl World {
         self.schedule_event(position, incarnation, POLL_US, Local::Poll);
         self.trace.line(now_us, Some(position), || "starts".to_owned());
         if self.setup.has_streams {
+            // A new process has reported no distance yet.
+            self.streams.distances.retain(|&(from, _), _| from != position);
             self.schedule_event(position, incarnation, 0, Local::Measure);
         }
         self.moments.push((Moment::Start, position));
