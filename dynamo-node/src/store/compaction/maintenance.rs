@@ -233,7 +233,8 @@ impl StoreState {
         failing.track("read the free disk space", &free);
         if let Ok(free) = free {
             self.counters.disk_free_bytes.store(free, Relaxed);
-            let balanced = Reserve::of(&self.dir).balance(free, self.config.disk_free_bytes_min);
+            let balanced =
+                Reserve::of(&self.dir).balance(free, self.needed_bytes(), self.config.disk_free_bytes_min);
             failing.track("resize the disk space reserve", &balanced);
             failing.track("create many more files", &check_inodes(&self.dir));
             let is_full = free < self.config.disk_free_bytes_min;
