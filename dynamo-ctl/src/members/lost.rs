@@ -16,7 +16,8 @@ use crate::text::join_truncated;
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Members {
-    /// Fails if a member that these changes declare lost responds, unless it knows that it is no longer a member.
+    /// Fails if a member that these changes declare lost responds, unless it knows that it is no longer a member, or its
+    /// certificate is revoked. Such a node may be out of the operator's control.
     pub async fn check_are_lost(&self, changes: &[Change]) -> Result<(), Problem> {
         let is_declared = |node: &&NodeView| {
             let mut losses = changes
@@ -27,7 +28,10 @@ impl Members {
         let observer = self.observer.clone().with_timeout(RESPONSE_TIMEOUT);
         let name_if_running = async |node: &NodeView| {
             let whoami = observer.whoami(node.address).await.ok()?;
-            (whoami.node == node.node && whoami.state_version.is_some()).then(|| node.name.clone())
+            let is_revoked =
+                self.view.revoked.iter().any(|revoked| whoami.serial.as_ref() == Some(&revoked.serial));
+            (whoami.node == node.node && whoami.state_version.is_some() && !is_revoked)
+                .then(|| node.name.clone())
         };
         let answers = join_all(self.members().filter(is_declared).map(name_if_running)).await;
         let running: Vec<_> = answers.into_iter().flatten().collect();
