@@ -54,6 +54,10 @@ async fn plan(
     report: &ReplicationReport,
 ) -> Result<PlanFile, Problem> {
     let mut all = staged(&members.view, report);
+    if changes.is_override {
+        // An override changes only the members.
+        all = PlanQuery::new(all.changes, None);
+    }
     all.replicas = changes.replicas.or(all.replicas);
     all.reassignments.extend_from_slice(&changes.reassignments);
     let local_quorums = report.local_quorums || changes.assumes_local_quorums;
