@@ -1,5 +1,6 @@
 //! Nodes that are declared lost although they run, or that come back afterwards.
 
+use dynamo_testkit::relay::Relay;
 use dynamo_testkit::{Cluster, Lab, await_until};
 
 use super::ring_change::TIMEOUT;
@@ -20,7 +21,9 @@ fn a_member_that_responds_is_not_declared_lost() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     // Its peers then see it as down, while this host still reaches it.
-    lab.bash("dynamo-ctl cert revoke node-4 --confirm=node-4").expect_code(0);
+    let relay = Relay::insert(&mut cluster);
+    lab.await_health();
+    relay.split(&[4]);
     eventually(&lab, "dynamo-ctl node remove node-4 --confirm=node-4");
     for flag in ["--dry-run", "--yes"] {
         // If the others are slow, the tool gets node-4's outdated view, and refuses for that reason.
@@ -32,6 +35,41 @@ fn a_member_that_responds_is_not_declared_lost() {
     }
     cluster.kill9(4);
     eventually(&lab, "dynamo-ctl plan commit --yes --wait");
+}
+
+#[test]
+fn a_node_whose_certificate_is_revoked_is_removed_while_it_runs() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    lab.bash("dynamo-ctl put cart milk --w 3 && dynamo-ctl cert revoke node-4 --confirm=node-4")
+        .expect_code(0);
+    eventually(&lab, "dynamo-ctl node remove node-4 --confirm=node-4 --wait");
+    eventually(&lab, "dynamo-ctl get cart --r 3 --strict | grep -x milk");
+}
+
+#[test]
+fn doctor_prints_the_commands_that_recover_from_lost_nodes() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    lab.bash("dynamo-ctl put cart milk --w 3").expect_code(0);
+    let advice = "dynamo-ctl doctor | grep -m 1 'lost for good' | grep -o '`[^`]*`' | tr -d '`'";
+    let follow = |expected: &str| {
+        assert!(
+            await_until(TIMEOUT, || lab.bash(advice).text().contains(expected)),
+            "{:?}",
+            lab.ctl(&["doctor"])
+        );
+        for command in lab.bash(advice).text().lines() {
+            eventually(&lab, &format!("{command} --yes"));
+        }
+        lab.await_health();
+    };
+    cluster.kill9(4);
+    follow("node remove node-4");
+    cluster.kill9(3);
+    let spare = cluster.add(None);
+    follow(&format!("node replace node-3 --by node-{spare}"));
+    assert_eq!(lab.bash("dynamo-ctl get cart --r 3 --strict").text(), "milk");
 }
 
 #[test]
