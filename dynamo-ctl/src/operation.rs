@@ -4,7 +4,9 @@ use std::time::Instant;
 
 use dynamo_types::id::OperationId;
 use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::operation::{Operation, OperationState, Transfer};
+use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::status::Liveness;
 
 use crate::app::Origin;
@@ -91,12 +93,26 @@ pub(crate) async fn follow(
             display.show_with(&report, activity.as_ref(), &mut app.output)?;
             if operation.state.is_over() {
                 display.clear();
+                name_departed(&mut app.output, &operation, &watch.members.view);
                 return Ok((operation, watch.members));
             }
         }
         if !poller.again().await {
             display.clear();
             return Err(not_finished(id, watch.operation.as_ref()).with_hint(resume_hint).into());
+        }
+    }
+}
+
+/// A name may have returned as a new member since.
+fn name_departed(output: &mut Output, operation: &Operation, view: &ClusterView) {
+    let is_gone =
+        |name: &Name| view.nodes.iter().all(|node| node.name != *name || node.status == Status::Left);
+    for change in &operation.changes {
+        if let Change::Leave { node } = change
+            && is_gone(node)
+        {
+            output.note(&format!("{node} has left the cluster, and can be stopped"));
         }
     }
 }

@@ -6,6 +6,7 @@ pub(crate) mod diff;
 pub(crate) mod file;
 pub(crate) mod measurements;
 pub(crate) mod one_step;
+pub(crate) mod repeat;
 pub(crate) mod report;
 pub(crate) mod sites;
 

@@ -121,7 +121,7 @@ async fn stale_plan_is_not_committed() {
     let reason = "node-4 is a member already".to_owned();
     let hint = "stage something else".to_owned();
     fixture.with(|fake| fake.refusal = Some(Failure::NotStaged { reason, hint, is_conflict: false }));
-    let refused = fixture.run("node join node-4").await;
+    let refused = fixture.run("node join node-4 --weight 2").await;
     let reported: Vec<&str> = refused.err.lines().collect();
     assert_eq!((refused.code, reported[0]), (9, "error: node-4 is a member already: nothing was staged"));
     assert_eq!(reported[2], "hint: stage something else");

@@ -32,6 +32,8 @@ fn setup_backup_and_operations_guides_work() {
 
     // The name that has just left returns as a new node, but not with its old data.
     hosts.admin(0, r#"echo 'node-e = { address = "192.0.2.5:7400", zone = "rack-4" }' >> cluster.toml"#);
+    let departed = hosts.admin(11, "dynamo-ctl apply cluster.toml --yes --timeout 2s");
+    assert!(departed.stderr.contains("node-e has left the cluster"), "{departed:?}");
     hosts.admin(0, "dynamo-ctl cluster prepare cluster.toml");
     let install = "ssh root@192.0.2.5 dynamo-node install - < bundles/node-e.bundle";
     assert!(hosts.admin(3, install).stderr.contains("has left, stop it, rename "));

@@ -137,9 +137,21 @@ fn one_command_joins_a_node_and_takes_nothing_else_along() {
     }
     assert!(joined.text().contains("12 replicas moved"), "{joined:?}");
 
-    // An interrupted run can leave its own change staged.
-    expect(&lab, 0, &["node", "leave", "node-4"]);
-    assert_eq!(json(&lab, &["node", "leave", "node-4", "--wait", "--yes"])["state"], "done");
+    assert_eq!(json(&lab, &["node", "join", address, "--wait", "--yes"])["state"], "done", "a repeat");
+
+    // An interrupted run can leave its own change staged, or running.
+    let leave = ["node", "leave", "node-4", "--wait", "--yes"];
+    expect(&lab, 0, &["transfer", "pause"]);
+    for _ in 0..2 {
+        expect(&lab, 0, &["node", "leave", "node-4"]);
+    }
+    for _ in 0..2 {
+        let waited = lab.ctl(&[&leave[..], &["--timeout", "2s"]].concat());
+        assert!(waited.stderr.contains("is still running"), "{waited:?}");
+    }
+    expect(&lab, 0, &["transfer", "resume"]);
+    assert!(expect(&lab, 0, &leave).stderr.contains("node-4 has left the cluster, and can be stopped"));
+    assert_eq!(json(&lab, &leave)["state"], "done");
     assert_eq!(status(&lab, "node-4").as_deref(), Some("left"));
     assert_eq!(expect(&lab, 0, &["get", "cart", "--r", "3"]).text(), "milk");
 }
@@ -169,7 +181,7 @@ fn invalid_ring_changes_stage_nothing() {
     let lab = Lab::new();
     let _cluster = cluster_with_pending_node(&lab);
     for (code, line, messages) in [
-        (5, &["node", "join", "node-4", "node-1"][..], "node-1 is already a member"),
+        (5, &["node", "join", "node-4", "node-1", "--weight", "2"][..], "node-1 is already a member"),
         (4, &["node", "join", "node-5"], "did you mean node-"),
         (2, &["node", "join", "node-4", "--weight", "0"], "0 is not in 1.."),
         (2, &["node", "join", "node-4", "--weight", "-1"], "-1 is not in 1.."),
@@ -187,7 +199,7 @@ fn invalid_ring_changes_stage_nothing() {
         assert_eq!(refused.text(), "", "{line:?}");
     }
     expect(&lab, 4, &["plan", "show"]);
-    let refused = expect(&lab, 5, &["node", "join", "node-1", "-o", "json"]);
+    let refused = expect(&lab, 5, &["node", "join", "node-1", "--weight", "2", "-o", "json"]);
     let error: Value = serde_json::from_str(&refused.stderr).unwrap();
     assert_eq!((&error["code"], &error["exit"]), (&"conflict".into(), &5.into()));
     assert!(error["hint"].as_str().unwrap().contains("node weight"), "{error}");

@@ -24,8 +24,8 @@ fn invalid_node_changes_are_rejected_and_not_staged() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
     let four = fixture.add(None);
     fixture.assert_rejected(&[
-        (&["join", "node-1"], CONFLICT, "node-1 is already a member"),
-        (&["join", "node-4", "node-1"], CONFLICT, "node-1 is already a member"),
+        (&["join", "node-1", "--weight", "2"], CONFLICT, "node-1 is already a member"),
+        (&["join", "node-4", "node-1", "--weight", "2"], CONFLICT, "node-1 is already a member"),
         (&["join", "node-9"], NOT_FOUND, "node `node-9` not found"),
         (&["join", "node-4", "--zone", "nowhere"], REFUSED, "no member is in zone nowhere"),
         (&["join", "node-4", "--weight", "0"], USAGE, "0 is not in 1.."),

@@ -34,8 +34,7 @@ impl RingChange {
         let assumes_local_quorums = std::mem::take(&mut changes.assumes_local_quorums);
         loop {
             let problem = if let Some(name) = absent_newcomer(&members.view, &changes) {
-                Problem::new(Exit::Unavailable, "node-unreachable", format!("{name} has not asked to join; nothing was changed"))
-                    .with_hint("run `dynamo-ctl cluster prepare`, install the node's bundle with `dynamo-node install`, and open its UDP port")
+                absent(&members.view, name)
             } else {
                 let is_resumed = is_staged(&staged(&members.view, &members.replication().await?), &changes)?;
                 let unstaged = if is_resumed { None } else { Some(changes.clone()) };
@@ -73,6 +72,17 @@ impl RingChange {
         };
         exit_of(&follow(app, members, operation, how).await?.0).map(drop)
     }
+}
+
+fn absent(view: &ClusterView, name: &Name) -> Problem {
+    let install = "run `dynamo-ctl cluster prepare`, install the node's bundle with `dynamo-node install`";
+    let (state, hint) = if view.nodes.iter().any(|node| node.name == *name && node.status == Status::Left) {
+        ("has left the cluster", format!("remove it from the file; to add it as a new node, {install}"))
+    } else {
+        ("has not asked to join", format!("{install}, and open its UDP port"))
+    };
+    Problem::new(Exit::Unavailable, "node-unreachable", format!("{name} {state}; nothing was changed"))
+        .with_hint(hint)
 }
 
 fn absent_newcomer<'a>(view: &ClusterView, changes: &'a PlanQuery) -> Option<&'a Name> {

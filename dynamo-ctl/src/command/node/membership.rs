@@ -9,12 +9,13 @@ use dynamo_types::wire::replication::PlanQuery;
 use dynamo_types::wire::status::Liveness;
 
 use crate::app::consent::{Confirm, announce};
+use crate::members::freshness::require_current;
 use crate::members::lookup;
-use crate::operation::WaitArgs;
+use crate::operation::{WaitArgs, exit_of, follow, wait};
 use crate::prelude::*;
 use crate::schema::change::StagedForm;
 use crate::staging::one_step::{Consent, OneStep};
-use crate::staging::{plan_with, report, stage};
+use crate::staging::{plan_with, repeat, report, stage};
 
 const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::OperationFailed]];
 
@@ -23,7 +24,8 @@ const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::Op
 /// A node is waiting once it runs with a certificate for this cluster, reachable `seeds` and an empty store;
 /// see `node list`. Adding several nodes in one plan moves less data than adding them one by one.
 ///
-/// Without --wait, this only stages the change for `plan commit`.
+/// Without --wait, this only stages the change for `plan commit`. It is safe to repeat: a node that has joined is left alone,
+/// and --wait follows a join that is running.
 #[derive(Debug, Args)]
 pub(super) struct NodeJoin {
     /// The nodes, by name, id or address.
@@ -61,8 +63,8 @@ impl Subcommand for NodeJoin {
             weight: self.weight,
             zone: self.zone.clone(),
         };
-        let changes = ensure_distinct(nodes)?.into_iter().map(join).collect();
-        self.steps.take(app, members, changes, Consent::Yes(self.steps.yes)).await
+        let changes = ensure_distinct(nodes)?.into_iter().map(|node| (join(node), node.clone())).collect();
+        self.steps.take_remaining(app, members, changes).await
     }
 }
 
@@ -71,7 +73,8 @@ impl Subcommand for NodeJoin {
 /// The node streams its data to the new owners before it leaves, so no partition becomes under-replicated.
 /// Its name can return with a new certificate and an empty store.
 ///
-/// Without --wait, this only stages the change for `plan commit`.
+/// Without --wait, this only stages the change for `plan commit`. It is safe to repeat: a node that has left is left alone,
+/// and --wait follows a leave that is running.
 ///
 /// For a dead node, use `node replace` if you have a replacement, or `node remove` if not.
 #[derive(Debug, Args)]
@@ -100,8 +103,8 @@ impl Subcommand for NodeLeave {
         let members = Members::find(app).await?;
         let nodes = self.nodes.iter().map(|node| members.member(node)).collect::<Result<_, _>>()?;
         let leave = |node: &NodeView| Change::Leave { node: node.name.clone() };
-        let changes = ensure_distinct(nodes)?.into_iter().map(leave).collect();
-        self.steps.take(app, members, changes, Consent::Yes(self.steps.yes)).await
+        let changes = ensure_distinct(nodes)?.into_iter().map(|node| (leave(node), node.clone())).collect();
+        self.steps.take_remaining(app, members, changes).await
     }
 }
 
@@ -372,6 +375,44 @@ impl Steps {
             return Ok(Exit::Ok);
         }
         step.run(app, members, consent, &self.how).await
+    }
+
+    /// Like [`Self::take`], but skips the changes that an earlier run has made.
+    async fn take_remaining(
+        &self,
+        app: &mut App,
+        mut members: Members,
+        changes: Vec<(Change, NodeView)>,
+    ) -> Result<Exit, Stop> {
+        let (begun, remaining): (Vec<_>, Vec<_>) =
+            changes.into_iter().partition(|(change, node)| repeat::has_begun(change, node));
+        begun.iter().for_each(|(_, node)| app.output.note(&repeat::describe(node)));
+        let mut remaining: Vec<_> = remaining.into_iter().map(|(change, _)| change).collect();
+        if !self.wait {
+            remaining.retain(|change| members.view.staged.iter().all(|staged| staged.change != *change));
+        }
+        let operations = begun.iter().filter_map(|(_, node)| repeat::operation_of(&members.view, node));
+        let earlier =
+            operations.min_by_key(|operation| operation.state.is_over()).map(|operation| operation.id);
+        if let Some(operation) = earlier.filter(|_| self.wait && !self.dry_run) {
+            if remaining.is_empty() {
+                return wait(app, members, operation, &self.how).await;
+            }
+            exit_of(&follow(app, members, operation, &self.how).await?.0)?;
+            members = Members::find(app).await?;
+        }
+        if remaining.is_empty() && !self.dry_run {
+            require_current(app)?;
+            let lines = vec!["nothing more to stage".to_owned()];
+            app.output.document(&Document::<_, StagedForm> {
+                kind: "staged",
+                head: (),
+                lines,
+                items: Vec::new(),
+            })?;
+            return Ok(Exit::Ok);
+        }
+        self.take(app, members, remaining, Consent::Yes(self.yes)).await
     }
 
     async fn declare_lost(
