@@ -175,7 +175,11 @@ impl Runtime {
             return;
         }
         let store = self.store.status();
-        let load = Load { stored_bytes: store.stored_bytes, free_bytes: store.disk_free_bytes };
+        let load = Load {
+            stored_bytes: store.stored_bytes,
+            free_bytes: store.disk_free_bytes,
+            free_bytes_min: self.store.disk_free_bytes_min(),
+        };
         self.node.handle(now, Input::Load(load), &mut self.effects);
         self.next_load_report = now.monotonic.plus_ms(LOAD_INTERVAL_MS);
     }

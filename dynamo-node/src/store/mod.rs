@@ -183,6 +183,11 @@ impl Store {
         self.state.engine.throttle.grant(percent);
     }
 
+    /// The low-water mark, below which writes are refused.
+    pub fn disk_free_bytes_min(&self) -> u64 {
+        self.state.config.disk_free_bytes_min
+    }
+
     /// How many rows, blocks and files could not be read during or since the start.
     pub fn damaged_records(&self) -> u64 {
         self.state.counters.damaged.load(Relaxed) + self.state.corruptions.summary().0

@@ -13,6 +13,7 @@ use super::input::PlannerInput;
 use super::rejection::REMOVAL_HELP;
 use super::risk::sole_holders;
 use super::survey::EXAMPLES_MAX;
+use crate::interface::load::Load;
 use crate::interface::message::Integrity;
 
 /// Returns the cluster-wide blockers first, then the others by node name.
@@ -168,21 +169,23 @@ fn unreachable(
     Some(node_blocker(name, "unreachable", reason, partitions, !joins))
 }
 
-/// Blocks if a node lacks disk space for its incoming replicas. A tenth of the free space is reserved for the
-/// store.
+/// Blocks if a node's incoming replicas would take it below its low-water mark. Old copies are freed too late to count,
+/// and a tenth of the rest is left for journals and compactions.
 fn disk(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement, node: NodeId) -> Option<Blocker> {
-    let free = input.load(node)?.free_bytes;
-    let capacity = free - free / 10;
+    let Load { free_bytes, free_bytes_min, .. } = input.load(node)?;
+    let usable = free_bytes.saturating_sub(free_bytes_min);
+    let capacity = usable - usable / 10;
     let bytes = movement.of(node).bytes_in;
     if bytes <= capacity {
         return None;
     }
     let name = name_of(input, draft, node)?;
     let reason = format!(
-        "{name} would receive about {bytes} bytes but has space for {capacity} ({free} free, minus a 10% \
-         reserve): lower its weight, give it a larger disk, or add more nodes"
+        "{name} would receive about {bytes} bytes but has space for {capacity} ({free_bytes} free, minus its low-water mark \
+         of {free_bytes_min} and a 10% reserve): lower its weight, give it a larger disk, or add more nodes to the plan"
     );
-    Some(node_blocker(name, "disk", reason, examples(movement, node), true))
+    // The loss of a node needs --force for other reasons, and cannot be cancelled once the disks are full.
+    Some(node_blocker(name, "disk", reason, examples(movement, node), draft.lost.is_empty()))
 }
 
 fn examples(movement: &Movement, node: NodeId) -> Vec<PartitionId> {

@@ -49,10 +49,14 @@ fn a_disk_that_is_too_small_blocks() {
     let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5").down(4);
     let fixture = (1..=3).fold(fixture, |fixture, node| fixture.reports(node, 12_000, 1_000_000));
     let small = blocker(&fixture.clone().reports(5, 0, 13_000), &[replace(4, 5)], "disk").unwrap();
-    assert_eq!((small.node, small.may_insist), (Some(node_name(5)), true));
+    assert_eq!((small.node, small.may_insist), (Some(node_name(5)), false));
     assert!(small.reason.contains("12000") && small.reason.contains("11700"), "{}", small.reason);
     assert_eq!(small.partitions.len(), 5);
-    assert_eq!(blocker(&fixture.reports(5, 0, 14_000), &[replace(4, 5)], "disk"), None);
+    let fixture = fixture.reports(5, 0, 14_000);
+    assert_eq!(blocker(&fixture, &[replace(4, 5)], "disk"), None);
+    let fixture = fixture.with_low_water_mark(13_000);
+    assert!(blocker(&fixture, &[replace(4, 5)], "disk").is_some());
+    assert!(blocker(&fixture, &[join(5)], "disk").unwrap().may_insist, "a join can be cancelled");
 }
 
 #[test]

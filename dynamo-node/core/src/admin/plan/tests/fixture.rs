@@ -102,8 +102,16 @@ impl Fixture {
 
     pub(super) fn reports(mut self, node: u64, stored_bytes: u64, free_bytes: u64) -> Self {
         let unseen = Observed { liveness: Liveness::Up, load: None, integrity: Integrity::Intact };
-        let load = Some(Load { stored_bytes, free_bytes });
+        let load = Some(Load { stored_bytes, free_bytes, free_bytes_min: 0 });
         self.observed.entry(NodeId(node)).or_insert(unseen).load = load;
+        self
+    }
+
+    pub(super) fn with_low_water_mark(mut self, bytes: u64) -> Self {
+        self.observed
+            .values_mut()
+            .flat_map(|seen| &mut seen.load)
+            .for_each(|load| load.free_bytes_min = bytes);
         self
     }
 
