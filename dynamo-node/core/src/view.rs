@@ -119,7 +119,7 @@ impl<'a> View<'a> {
     /// Which of this node's responses for a row count towards a read quorum (rule P7).
     pub(crate) fn validity(&self, row: &Row) -> ReadValidity {
         if self.placed(row).readers().contains(&self.members.me) {
-            self.members.replicas.state(self.partition_of(row)).validity()
+            self.members.replicas.validity(self.partition_of(row))
         } else {
             ReadValidity::Fallback
         }

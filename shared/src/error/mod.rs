@@ -68,7 +68,7 @@ pub enum Failure {
         needed: u8,
         /// The number of valid responses.
         reached: u8,
-        /// Responses that did not count, because the replica lost data or has not caught up since it started
+        /// Responses that did not count, because the replica lost data or has not caught up
         /// (rule P7).
         uncompared: u8,
     },
@@ -242,9 +242,9 @@ fn answered(reached: u8, needed: u8, uncompared: u8) -> String {
 fn uncounted(uncompared: u8) -> String {
     match uncompared {
         0 => String::new(),
-        1 => "; 1 more is still catching up after a restart and does not count".to_owned(),
+        1 => "; 1 more is still catching up and does not count".to_owned(),
         n => {
-            format!("; {n} more are still catching up after a restart and do not count")
+            format!("; {n} more are still catching up and do not count")
         }
     }
 }

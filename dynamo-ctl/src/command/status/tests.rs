@@ -156,7 +156,7 @@ fn problems_appear_in_findings_and_rows() {
         "n3 has not responded",
         "6 of 8 partitions are under-replicated (2 of 3 replicas up)",
         "n4 has cluster metadata version 2; the latest is 3",
-        "n2 has 5 partitions not repaired since it started 1m1s ago",
+        "n2 has yet to catch up on 5 partitions",
     ];
     assert_eq!(json["findings"], serde_json::json!(wanted));
     assert_eq!(json["items"][2]["code"], "DN");

@@ -42,6 +42,7 @@ pub(super) enum Event {
         held: Held,
         validity: ReadValidity,
         purge_epoch: u64,
+        has_refused_writes: bool,
     },
     Scanned {
         from: NodeId,
@@ -103,8 +104,8 @@ impl Event {
             Body::Fenced(Fenced { op, successor, .. }) => {
                 (op, Self::Fenced { from, is_replaced: successor.is_some(), successor })
             }
-            Body::ReadReply { op, held, validity, purge_epoch, .. } => {
-                (op, Self::ReadReply { from, held, validity, purge_epoch })
+            Body::ReadReply { op, held, validity, purge_epoch, has_refused_writes, .. } => {
+                (op, Self::ReadReply { from, held, validity, purge_epoch, has_refused_writes })
             }
             Body::Scanned((op, result)) => (op, Self::Scanned { from, result }),
             Body::Forwarded { op, response } => (op, Self::Forwarded { from, response }),

@@ -95,7 +95,7 @@ impl TraceLog {
             (Held::Unreadable, _) => Some("unreadable record"),
             _ if traced_read.is_outdated => Some("restored from an old copy"),
             (_, ReadValidity::CaughtUp) => None,
-            (_, ReadValidity::CatchingUp) => Some("not caught up since it started"),
+            (_, ReadValidity::CatchingUp) => Some("not caught up"),
             (_, ReadValidity::LostData) => Some("lost data"),
             (_, ReadValidity::Fallback) => Some("fallback replica"),
         };

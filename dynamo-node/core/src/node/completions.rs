@@ -90,7 +90,14 @@ impl Node {
         };
         let mut was_awaited = false;
         if let Some(shard) = ticket.shard(self.config.shards) {
-            self.in_shard(shard, now, effects, |mut scope| was_awaited = scope.failed(ticket, failure));
+            let mut is_refusal = matches!(failure, StoreFailure::Full(_));
+            self.in_shard(shard, now, effects, |mut scope| {
+                is_refusal &= scope.is_replication(ticket);
+                was_awaited = scope.failed(ticket, failure);
+            });
+            if is_refusal {
+                self.members.replicas.refuse_write(now.monotonic);
+            }
         } else if let Some(pending) = self.take_pending(now, ticket) {
             was_awaited = true;
             self.route_failure(now, pending, &failure, effects);

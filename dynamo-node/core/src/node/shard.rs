@@ -291,6 +291,12 @@ impl ShardScope<'_> {
         true
     }
 
+    /// Whether a store operation is another node's write to this one as an owner.
+    pub(super) fn is_replication(&mut self, ticket: Ticket) -> bool {
+        let pending = self.shard.pending.get_mut(ticket);
+        matches!(pending, Some(Pending::Replica(ReplicaStep::Store { fallback_for: None, .. })))
+    }
+
     /// Removes a finished store operation, records its latency, and returns its continuation and its duration in microseconds.
     fn take_pending(&mut self, ticket: Ticket) -> (Option<Pending>, u32) {
         let Some((pending, since)) = self.shard.pending.remove(ticket) else { return (None, 0) };

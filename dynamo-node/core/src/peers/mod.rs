@@ -358,6 +358,7 @@ impl Members {
 
     /// Polls each live member until it holds no hints for this node (rule P7).
     pub(crate) fn request_hint_counts(&mut self, cx: &mut Context<'_>) {
+        self.replicas.settle_refusals(cx, self.liveness.up().filter(|node| !self.remote.contains(node)));
         if self.replicas.peers.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
             let is_gone = |node| !self.remote.contains(&node) || !self.liveness.is_not_down(node);
             self.site_backlog.give_up(cx.now.monotonic, is_gone);

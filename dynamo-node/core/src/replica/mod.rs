@@ -173,7 +173,11 @@ pub(crate) fn applied(
             // Report the worse of the states before and after the read: the store may have lost data in
             // between.
             let validity = view.validity(row).max(*validity);
-            cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us });
+            let has_refused_writes = view.members.replicas.has_refused_writes();
+            cx.send(
+                *to,
+                Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us, has_refused_writes },
+            );
         }
         (ReplicaStep::Store { .. }, Outcome::Row(write_result)) => {
             cx.counters.lww_losses += write_result.losses.lww;
@@ -235,7 +239,11 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
         }
         ReplicaStep::Read { to, op, validity, .. } => {
             // The epoch is meaningless without a record.
-            cx.send(to, Body::ReadReply { op, held: Held::Unreadable, validity, purge_epoch: 0, disk_us });
+            let held = Held::Unreadable;
+            cx.send(
+                to,
+                Body::ReadReply { op, held, validity, purge_epoch: 0, disk_us, has_refused_writes: false },
+            );
         }
     }
 }

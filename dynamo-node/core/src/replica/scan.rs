@@ -143,9 +143,9 @@ fn is_placed_here(cx: &Context<'_>, view: View<'_>, asked: &ScanRead) -> bool {
 }
 
 fn update_validity(view: View<'_>, batch: &mut ScanBatch) {
-    if view.members.replicas.is_behind() {
+    if view.members.replicas.is_behind() || view.members.replicas.has_refused_writes() {
         for status in &mut batch.partitions {
-            status.validity = status.validity.max(view.members.replicas.state(status.partition).validity());
+            status.validity = status.validity.max(view.members.replicas.validity(status.partition));
         }
     }
 }

@@ -33,6 +33,7 @@ mod duplicates;
 mod fallbacks;
 mod fencing;
 mod fixture;
+mod full_disks;
 mod hedging;
 mod hints;
 mod late_writes;

@@ -167,7 +167,7 @@ fn a_trace_explains_uncounted_responses() {
     fixture.run_for(3_000);
     let trace = fixture.trace_get(3, "cart", &RequestOptions { r: Some(1), ..RequestOptions::default() });
     let events = lines(&trace);
-    let uncompared = "3 holds 0, the same, does not count: not caught up since it started";
+    let uncompared = "3 holds 0, the same, does not count: not caught up";
     assert!(events.contains(&uncompared.to_owned()), "{events:?}");
     for node in [1, 2] {
         assert!(events.iter().any(|line| line.starts_with(&format!("{node} failed: "))), "{events:?}");

@@ -31,7 +31,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
             NoQuorum | ShortQuorum | Stalled | Reaping | ComparisonOverdue,
         ) => is_named(),
         (Down | CutOff | Refuses, Hints | OldState | EmptyMember)
-        | (Refuses, Disk | RepeatedWarning)
+        | (Refuses, Disk | RepeatedWarning | Uncompared)
         | (Late, SlowReplica)
         | (HostResources, Late | SlowReplica)
         | (Descriptors, Connections | Gateway | RepeatedWarning)

@@ -94,9 +94,9 @@ checks! {
         "`dynamo-ctl node show NODE` shows the free space; the finding shows how much is required.",
         "Free disk space outside its data directory, and the node resumes writes automatically. If its data files were removed, take a backup first, then restart it.";
     Uncompared "uncompared":
-        "A node has not finished anti-entropy repair since it started. Its \"not found\" responses for unrepaired partitions do not count towards R.",
+        "A node has yet to catch up on writes that it missed while it was down or full. Its \"not found\" responses for unrepaired partitions do not count towards R.",
         "`dynamo-ctl repair status` shows its last repair with each peer.",
-        "The repair is automatic. Bring back any replicas that are down or cut off.";
+        "The repair is automatic. Bring back any replicas that are down or cut off, and make room on a full disk.";
     Late "late":
         "A node is CPU-starved, or its process stalled.",
         "Check for other load on its host, and for VM pauses or migrations.",

@@ -24,6 +24,8 @@ pub(super) struct Attempt {
     pub(super) unreadable: NodeSet,
     /// Owners without data loss that have responded, with or without a record.
     pub(super) intact_owners: NodeSet,
+    /// Replicas that have responded, and may lack writes because their disks were full.
+    pub(super) refusing: NodeSet,
     /// The hash of the local record, once it is part of `merged`.
     pub(super) known: Option<RecordHash>,
     /// Its Merkle leaf, if the record came from disk.
@@ -48,6 +50,7 @@ impl Attempt {
             answers: NodeMap::default(),
             unreadable: NodeSet::default(),
             intact_owners: NodeSet::default(),
+            refusing: NodeSet::default(),
             known: None,
             known_leaf: None,
             digests: Digests::default(),

@@ -1,6 +1,7 @@
 //! Decides when a get responds, and when it ends.
 
 use dynamo_types::error::Failure;
+use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Answer, Response};
 
 use super::super::Step;
@@ -23,6 +24,9 @@ impl Get {
         if let Phase::Collecting(Collection { caller, reader, deadline, .. }) = self.phase {
             match self.attempt.tally.verdict() {
                 Verdict::Pending if now < deadline => return Step::Wait(self.next_wake()),
+                Verdict::Lost if now < deadline && self.may_count_refusing_owners() => {
+                    return Step::Wait(self.next_wake());
+                }
                 Verdict::Reached if let Some(until) = self.awaits_owner(cx, view, deadline) => {
                     return Step::Wait(self.next_wake().min(until));
                 }
@@ -40,12 +44,14 @@ impl Get {
         Step::Wait(repair_at)
     }
 
-    /// Until when a quorum that depends on a fallback waits for responsive owners. A fallback's hint may be older than
-    /// what they have.
+    /// Until when a quorum that depends on a fallback or a full owner waits for responsive owners, which may have a
+    /// newer record.
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>, deadline: Instant) -> Option<Instant> {
         let tally = &self.attempt.tally;
         let owners = || self.list.readers.iter().copied();
-        let counted = owners().filter(|&owner| tally.has_counted(owner)).count();
+        let is_current =
+            |&owner: &NodeId| tally.has_counted(owner) && !self.attempt.refusing.contains(&owner);
+        let counted = owners().filter(is_current).count();
         let is_awaited = |owner| tally.awaits(owner) && view.members.may_answer_soon(cx, owner);
         if counted >= usize::from(tally.needed()) || !owners().any(is_awaited) {
             return None;

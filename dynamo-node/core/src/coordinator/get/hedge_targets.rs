@@ -77,7 +77,8 @@ impl Get {
         let first = self.attempt.answers.values().next();
         let agree = self.attempt.answers.values().all(|answer| Some(answer) == first);
         let is_late = self.phase.is_collecting() && cx.now.monotonic >= self.hedge.at;
-        if !all_count || !agree || is_late || !self.attempt.misplaced.is_empty() {
+        let is_doubtful = !self.attempt.misplaced.is_empty() || !self.attempt.refusing.is_empty();
+        if !all_count || !agree || is_late || is_doubtful {
             let hedge_targets = std::mem::take(&mut self.hedge.targets);
             self.attempt.others.extend(&hedge_targets);
             // Otherwise the first reads are still to be sent, and will include these targets.

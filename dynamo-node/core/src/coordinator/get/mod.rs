@@ -9,6 +9,7 @@ mod hedge_targets;
 mod memory;
 mod phase;
 mod reads;
+mod refusing;
 mod repair;
 mod responses;
 
@@ -179,12 +180,18 @@ impl Get {
 
     fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         let me = cx.me.node;
+        if let Event::ReadReply { from, has_refused_writes: true, .. } = event {
+            self.attempt.refusing.insert(from);
+        }
         match event {
             Event::Applied(Outcome::Query(Found::Held { record, hash, leaf, purge_epoch })) => {
                 self.attempt.known_leaf = leaf;
                 let held = record.map_or(Held::Nothing, Held::Record);
                 let validity = view.validity(&self.row);
                 let is_found = is_found(&held);
+                if view.members.replicas.has_refused_writes() {
+                    self.attempt.refusing.insert(me);
+                }
                 if self.on_response(cx, view, me, ReadResponse { held, hash, validity, purge_epoch }) {
                     return self.start_over();
                 }
@@ -206,10 +213,10 @@ impl Get {
                 self.local_read_failed(cx, &failure);
                 self.read_remote(cx, view, op);
             }
-            Event::ReadReply { from, held: Held::Digest(hash), validity, purge_epoch } => {
+            Event::ReadReply { from, held: Held::Digest(hash), validity, purge_epoch, .. } => {
                 self.attempt.digests.add(from, hash, validity, purge_epoch);
             }
-            Event::ReadReply { from, held, validity, purge_epoch } if self.attempt.tally.awaits(from) => {
+            Event::ReadReply { from, held, validity, purge_epoch, .. } if self.attempt.tally.awaits(from) => {
                 let response = ReadResponse { held, hash: None, validity, purge_epoch };
                 if self.on_response(cx, view, from, response) {
                     return self.start_over();
@@ -244,6 +251,7 @@ impl Get {
             return self.start_over();
         }
         self.hedge_if_needed(cx, view, op);
+        self.count_refusing_owners();
         self.conclude(cx, view, op)
     }
 

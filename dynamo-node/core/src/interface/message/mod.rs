@@ -118,6 +118,9 @@ pub enum Body {
         purge_epoch: u64,
         /// The time spent in the store.
         disk_us: u32,
+        /// Whether the replica may lack writes because its disk was full.
+        #[serde(with = "InfoSince::<8>")]
+        has_refused_writes: bool,
     },
     /// Forwards a client request to its coordinator: an owner, or a fallback if no owner is reachable.
     Forward {
@@ -315,7 +318,7 @@ pub enum Held {
 /// Determines which of a replica's responses count towards a read quorum (rule P7).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReadValidity {
-    /// An owner that has caught up since it started. Every response counts.
+    /// An owner that has caught up. Every response counts.
     CaughtUp,
     /// An owner that is still catching up. Its "not found" does not count.
     CatchingUp,

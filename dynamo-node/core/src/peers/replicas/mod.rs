@@ -7,6 +7,7 @@ mod catch_up;
 mod evidence;
 mod peer_reports;
 mod placement;
+mod refusals;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,10 +19,14 @@ use self::catch_up::Rebuild;
 use self::evidence::{Evidence, Subject};
 use self::peer_reports::PeerReports;
 pub(crate) use self::placement::Start;
+use self::refusals::Refusals;
 use self::state::{Event, ReplicaState};
+use crate::context::Context;
+use crate::interface::message::ReadValidity;
 use crate::metadata::ClusterState;
 use crate::metadata::invariants::Invariant;
 use crate::ring::phase::majority_of;
+use crate::time::Instant;
 
 /// The replicas of this incarnation.
 #[derive(Debug)]
@@ -38,6 +43,7 @@ pub(crate) struct Replicas {
     /// Whether the last evaluation had to wait for hints.
     awaited_hints: bool,
     pub(crate) peers: PeerReports,
+    refusals: Refusals,
     /// Whether the whole store has lost data in this incarnation, so that any doubt means a loss.
     has_lost_store: bool,
     /// Whether this incarnation started without metadata. It may have been wiped even if it owns nothing in the first
@@ -60,6 +66,7 @@ impl Replicas {
             changed: BTreeSet::new(),
             awaited_hints: false,
             peers: PeerReports::default(),
+            refusals: Refusals::None,
             has_lost_store: false,
             began_empty: false,
             losses: 0,
@@ -71,6 +78,26 @@ impl Replicas {
 
     pub(crate) fn state(&self, partition: PartitionId) -> ReplicaState {
         self.states.get(partition.0 as usize).copied().unwrap_or_default()
+    }
+
+    /// Which of a replica's responses count, if it serves reads.
+    pub(crate) fn validity(&self, partition: PartitionId) -> ReadValidity {
+        let validity = self.state(partition).validity();
+        if self.has_refused_writes() { validity.max(ReadValidity::CatchingUp) } else { validity }
+    }
+
+    /// Records that the store had no space for a write that another node has stored.
+    pub(crate) fn refuse_write(&mut self, now: Instant) {
+        self.refusals = Refusals::Recent(now);
+    }
+
+    /// Whether a reachable member may still hold hints for such writes.
+    pub(crate) fn has_refused_writes(&self) -> bool {
+        self.refusals != Refusals::None
+    }
+
+    pub(crate) fn settle_refusals(&mut self, cx: &Context<'_>, reachable: impl Iterator<Item = NodeId>) {
+        self.refusals.tick(cx, &mut self.peers, reachable);
     }
 
     /// The only function that changes a replica's state.
@@ -176,12 +203,17 @@ impl Replicas {
 
     /// The number of partitions for which this node serves reads.
     pub(crate) fn served(&self) -> u32 {
-        self.caught_up() + self.count(&[ReplicaState::Stale, ReplicaState::Rebuilding])
+        use ReplicaState::{Abstaining, Current, Rebuilding, Stale};
+        self.count(&[Stale, Rebuilding, Abstaining, Current])
     }
 
     /// The number of those that have caught up.
     pub(crate) fn caught_up(&self) -> u32 {
-        self.count(&[ReplicaState::Abstaining, ReplicaState::Current])
+        if self.has_refused_writes() {
+            0
+        } else {
+            self.count(&[ReplicaState::Abstaining, ReplicaState::Current])
+        }
     }
 
     /// Whether this node still has every vote that it has cast in a partition, as far as reachable owners can tell.

@@ -96,6 +96,14 @@ impl PeerReports {
         };
     }
 
+    /// Asks those again that have reported zero, without waiting for the timer.
+    pub(super) fn forget_hint_counts(&mut self) {
+        self.requested_at = None;
+        for report in self.reports.values_mut().filter(|report| report.hints == HintCount::Zero) {
+            report.hints = HintCount::Unasked;
+        }
+    }
+
     pub(super) fn has_no_hints(&self, member: NodeId) -> bool {
         self.of(member).hints == HintCount::Zero
     }

@@ -178,18 +178,16 @@ fn check_report(snapshot: &ClusterSnapshot, node: &Member, report: &Observed, fi
     }
     let uncompared = report.partitions_owned.saturating_sub(report.partitions_compared);
     if uncompared as usize > report.lacking.len() {
-        let what = format!(
-            "{name} has {} not repaired since it started {} ago",
-            count(uncompared.into(), "partition"),
-            time(report.uptime_ms)
-        );
+        let what = format!("{name} has yet to catch up on {}", count(uncompared.into(), "partition"));
         let is_overdue = report.uptime_ms > snapshot.criteria.compared_within_ms;
         let severity = if is_overdue { Severity::Warning } else { Severity::Note };
         findings.push(
             Diagnosis::new(severity, Check::Uncompared, what, "repair status")
                 .of(name)
                 .with_evidence("its \"not found\" responses for them do not count towards R")
-                .advise("it catches up automatically while it can reach the other replicas"),
+                .advise(
+                    "it catches up automatically while it has disk space and can reach the other replicas",
+                ),
         );
     }
 }
