@@ -175,6 +175,12 @@ impl AntiEntropy {
         self.exchanges.values().any(|exchange| exchange.request() == Some(request))
     }
 
+    /// Whether a store operation merges a record for a ring change.
+    pub(crate) fn is_transfer(&self, step: &ExchangeStep) -> bool {
+        let ExchangeStep::Merge { exchange, .. } = step else { return false };
+        self.exchanges.get(exchange).is_some_and(|exchange| exchange.purpose.is_transfer())
+    }
+
     /// Cancels the requested exchanges that match the predicate.
     pub(crate) fn give_up(&mut self, is_obsolete: impl Fn(ExchangeRequest) -> bool) {
         self.exchanges.retain(|_, exchange| !exchange.request().is_some_and(&is_obsolete));

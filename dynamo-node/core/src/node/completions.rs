@@ -113,6 +113,9 @@ impl Node {
         match (pending, view!(self)) {
             (Pending::Handoff(step), _) => self.hints.failed(now, &step),
             (Pending::Exchange(step), Some(view)) => {
+                if matches!(failure, StoreFailure::Full(_)) && self.anti_entropy.is_transfer(&step) {
+                    self.transfers.refused(now.monotonic);
+                }
                 let equal = self.anti_entropy.failed(&mut cx, view, step, failure);
                 self.on_exchanges_done(now, equal, effects);
             }

@@ -269,6 +269,11 @@ impl Members {
         self.draining_since.is_some() || self.departure.stage() != Departure::Staying
     }
 
+    /// Whether a node has reported less free space than its low-water mark.
+    pub(crate) fn is_disk_full(&self, node: NodeId) -> bool {
+        self.loads.get(&node).is_some_and(|load| load.free_bytes < load.free_bytes_min)
+    }
+
     /// Whether a node is up and not draining.
     pub(crate) fn is_available(&self, node: NodeId) -> bool {
         self.is_up(node) && !self.is_draining(node)

@@ -10,6 +10,7 @@ use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::operation::TransferStage;
 
+use super::space;
 use crate::interface::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
 use crate::ring::phase::{Placed, majority_of};
 use crate::time::Instant;
@@ -31,6 +32,8 @@ pub(super) struct Fill {
     unreadable: BTreeMap<NodeId, u64>,
     /// Whether the last exchange met a local row that cannot be read.
     has_unreadable_row: bool,
+    /// Whether it is stalled because the local disk is full.
+    pub(super) lacks_space: bool,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
     pub(super) received: ExchangeProgress,
@@ -45,6 +48,7 @@ pub(super) struct Fill {
 pub(super) struct FillOptions {
     pub(super) now: Instant,
     pub(super) is_paused: bool,
+    pub(super) lacks_space: bool,
     #[cfg(feature = "flaws")]
     pub(super) flaws: crate::flaws::Flaws,
 }
@@ -58,6 +62,7 @@ impl Fill {
             tried: BTreeMap::new(),
             unreadable: BTreeMap::new(),
             has_unreadable_row: false,
+            lacks_space: false,
             is_whole: false,
             source: None,
             received: ExchangeProgress::default(),
@@ -100,6 +105,7 @@ impl Fill {
     ) -> Option<ExchangeRequest> {
         let state = view.state();
         let now = options.now;
+        self.lacks_space = false;
         if options.is_paused {
             self.set_stage(TransferStage::Paused, now);
             return None;
@@ -155,6 +161,11 @@ impl Fill {
                 names.join(", ")
             );
             self.set_stage(TransferStage::Stalled { reason }, now);
+            return None;
+        }
+        if options.lacks_space {
+            self.lacks_space = true;
+            self.set_stage(TransferStage::Stalled { reason: space::stall_reason(view) }, now);
             return None;
         }
         let stage = self.filling_from(view, &lacking);

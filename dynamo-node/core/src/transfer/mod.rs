@@ -6,6 +6,7 @@
 
 mod fill;
 mod old_copy;
+mod space;
 
 use std::collections::BTreeMap;
 
@@ -26,6 +27,7 @@ use crate::view::View;
 
 use fill::{Fill, FillOptions};
 use old_copy::{CopyState, OldCopy};
+use space::Space;
 
 /// The tick interval while transfers are active.
 const TICK_MS: u64 = 100;
@@ -44,6 +46,7 @@ pub(crate) struct Transfers {
     verifications: BTreeMap<(NodeId, PartitionId), (OpId, Option<Instant>)>,
     /// Whether the search for old copies is still running.
     is_searching: bool,
+    space: Space,
     last_tick: Option<Instant>,
 }
 
@@ -93,6 +96,11 @@ impl Transfers {
         }
     }
 
+    /// Records that the store had no space for a transfer's records.
+    pub(crate) fn refused(&mut self, now: Instant) {
+        self.space = Space::refused(now);
+    }
+
     /// Whether the local copy is complete: this node is an established owner, or has an old copy whose
     /// deletion has not begun.
     pub(crate) fn has_complete_copy(&self, state: &ClusterState, me: NodeId, partition: PartitionId) -> bool {
@@ -112,6 +120,7 @@ impl Transfers {
         let state = view.state();
         let me = cx.me.node;
         let now = cx.now.monotonic;
+        self.space = Space::default();
         self.fills.retain(|&partition, fill| {
             let placed = state.placed(partition);
             placed.must_fill(me) && placed.epoch == fill.epoch
@@ -275,6 +284,7 @@ impl Transfers {
         };
         let whole = self.fills.iter().filter(|(_, fill)| fill.is_whole);
         let stalled = self.fills.iter().find_map(|(partition, fill)| match &fill.stage {
+            TransferStage::Stalled { reason } if fill.lacks_space => Some((reason.clone(), Vec::new())),
             TransferStage::Stalled { reason } => {
                 Some((format!("partition {partition}: {reason}"), fill.stalled_on.clone()))
             }
@@ -343,6 +353,7 @@ impl Transfers {
         let options = FillOptions {
             now: cx.now.monotonic,
             is_paused: state.limits.is_paused,
+            lacks_space: self.space.is_lacking(view, cx.now.monotonic),
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         };

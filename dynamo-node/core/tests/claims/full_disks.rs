@@ -1,8 +1,13 @@
 //! Reads and ring changes beside nodes that refuse writes (rules P7 and P14).
 
+use dynamo_core::interface::message::{AntiEntropyMessage, Body};
 use dynamo_types::error::Failure;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
 
 use crate::fixture::{Fixture, RequestOptions};
+use crate::ring::{assert_readable, fill, join, name};
 
 #[test]
 fn full_owners_do_not_hide_the_writes_that_they_refused() {
@@ -40,4 +45,37 @@ fn full_owners_that_have_missed_nothing_report_absent_keys() {
         assert!(fixture.put_with(node, "cart", Some("milk"), &RequestOptions::default()).is_err());
         assert_eq!(fixture.get(node, "cart"), [""; 0]);
     }
+}
+
+#[test]
+fn a_transfer_to_a_full_disk_waits_quietly_and_names_a_way_out() {
+    let mut fixture = Fixture::of(4);
+    fill(&mut fixture, 40);
+    fixture.fill_disks(&[2]);
+    let operation = fixture.change(1, &[Change::Leave { node: name(4) }]);
+    fixture.run_for(5_000);
+    fixture.delivered.clear();
+    fixture.run_for(10_000);
+    let pages =
+        fixture.count_delivered(|body| matches!(body, Body::AntiEntropy(AntiEntropyMessage::Page(_))));
+    assert!(pages <= 8, "{pages} pages were resent");
+    for node in 1..=4 {
+        let stalled = fixture.cluster(node).operations[0].stalled.clone().unwrap();
+        assert!(
+            stalled.starts_with("node-2: its disk is full") && stalled.contains("op cancel"),
+            "{stalled}"
+        );
+    }
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+
+    fixture.stop(4);
+    fixture.run_for(6_000);
+    let operation = fixture.change(1, &[Change::Remove { node: name(4) }]);
+    fixture.run_for(5_000);
+    let stalled = fixture.cluster(1).operations[0].stalled.clone().unwrap();
+    assert!(stalled.contains("node replace node-4 --by NEW"), "{stalled}");
+    fixture.fill_disks(&[]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    assert_readable(&mut fixture, 2, 40);
 }

@@ -33,7 +33,7 @@ pub(crate) fn fill(fixture: &mut Fixture, keys: usize) {
     }
 }
 
-fn assert_readable(fixture: &mut Fixture, through: u64, keys: usize) {
+pub(crate) fn assert_readable(fixture: &mut Fixture, through: u64, keys: usize) {
     for key in 0..keys {
         assert_eq!(
             fixture.get(through, &format!("key-{key}")),
