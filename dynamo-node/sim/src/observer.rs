@@ -47,6 +47,10 @@ impl Observer {
                 coverage.count(if full { "hint kept whole" } else { "hint marked" });
                 Purpose::Other
             }
+            OpKind::HintObject { .. } => {
+                coverage.count("old copy kept as a hint");
+                Purpose::Other
+            }
             OpKind::DeleteHint { .. } => Purpose::Forget,
             OpKind::Merge { .. }
             | OpKind::MergeEncoded { .. }

@@ -13,6 +13,7 @@ mod answer;
 mod catch_up;
 mod descent;
 mod exchange;
+mod kept;
 mod parallel;
 mod schedule;
 
@@ -39,6 +40,7 @@ use crate::time::Instant;
 use crate::view::View;
 
 use exchange::{Exchange, Plan, Timeouts};
+use kept::KeptRecords;
 use schedule::Schedule;
 
 /// The byte budget for streamed pages between request and sync. A larger record is sent alone. Far links add
@@ -51,6 +53,7 @@ const STREAM_BYTES_MAX: usize = 32 << 20;
 pub(crate) struct AntiEntropy {
     exchanges: BTreeMap<OpId, Exchange>,
     schedule: Schedule,
+    kept: KeptRecords,
     /// Peers whose scheduled exchanges are deferred.
     defer: BTreeSet<NodeId>,
     /// Per-peer timeouts. A repair that finds equal roots must not reset those of a transfer from a slow peer.
@@ -262,12 +265,18 @@ impl AntiEntropy {
         message: AntiEntropyMessage,
         has_complete_copy: impl Fn(PartitionId) -> bool,
     ) -> Vec<ExchangeResult> {
-        let Some(message) = answer::handle_request(cx, view, from, message, has_complete_copy) else {
+        let Some(message) = answer::handle_request(cx, view, from, message, &has_complete_copy) else {
             return Vec::new();
         };
         if let AntiEntropyMessage::Invite { partitions } = message {
             self.schedule.invite(view, cx.me.node, from, partitions);
             self.tick(cx, view);
+            return Vec::new();
+        }
+        if let AntiEntropyMessage::KeepAsHints { op, partition, rows } = message {
+            if has_complete_copy(partition) && rows.iter().all(|row| view.partition_of(row) == partition) {
+                self.kept.begin(cx, view, from, op, rows);
+            }
             return Vec::new();
         }
         let op = message.op();
@@ -320,6 +329,10 @@ impl AntiEntropy {
         let id = match *step {
             ExchangeStep::Merge { exchange, .. } if durability >= Durability::Synced => exchange,
             ExchangeStep::Barrier { equal: result } => return Some(vec![result]),
+            ExchangeStep::KeepAsHint { batch } => {
+                self.kept.synced(cx, batch);
+                return None;
+            }
             _ => return None,
         };
         let exchange = self.exchanges.get_mut(&id)?;
@@ -361,6 +374,7 @@ impl AntiEntropy {
                 let reason = failure.to_string();
                 cx.send(to, Body::AntiEntropy(AntiEntropyMessage::Unavailable { op, reason }));
             }
+            (ExchangeStep::KeepAsHint { batch }, _) => self.kept.failed(batch),
             (ExchangeStep::Barrier { .. }, _) => {}
         }
         Vec::new()

@@ -468,26 +468,32 @@ fn can_reach_quorum(view: View<'_>, targets: &[Target], tallies: &Tallies) -> bo
     tallies.verdict() == Verdict::Reached
 }
 
-/// The targets for a leaving node's hint: the owners, with a fallback for each that is down.
+/// The targets for a leaving node's hint: the owners, with a fallback for each that is down or full.
 fn leaver_targets(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Target> {
     let state = view.state();
     let members = view.members;
     let takes = |node: NodeId| {
         let is_owner = list.holders.contains(&node);
         members.is_not_down(node)
+            && !members.is_disk_full(node)
             && (is_owner
                 || node != me && members.is_up(node) && !members.is_remote(node) && !state.is_leaving(node))
     };
-    list.sloppy_targets(&list.holders, &state.ring, takes, |owner, node| view.fallback_rank(owner, node))
+    let mut targets =
+        list.sloppy_targets(&list.holders, &state.ring, takes, |owner, node| view.fallback_rank(owner, node));
+    // A full owner still confirms a record that it has.
+    let is_full = |&owner: &NodeId| members.is_not_down(owner) && members.is_disk_full(owner);
+    targets.extend(list.holders.iter().copied().filter(is_full).map(as_owner));
+    targets
 }
 
 fn route(cx: &Context<'_>, view: View<'_>, row: &Row, owner: NodeId) -> Route {
     let state = view.state();
     let is_holder = view.is_holder(row, owner) && !state.is_lost(owner);
-    if is_holder && view.members.is_up(owner) {
+    // A leaving node keeps hints for an unreachable or full owner as long as it holds the row itself.
+    let cannot_keep = state.is_leaving(cx.me.node) && !view.is_holder(row, cx.me.node);
+    if is_holder && view.members.is_up(owner) && !(cannot_keep && view.members.is_disk_full(owner)) {
         return Route::Owner;
     }
-    // A leaving node keeps hints for an unreachable owner as long as it holds the row itself.
-    let cannot_keep = state.is_leaving(cx.me.node) && !view.is_holder(row, cx.me.node);
     if !is_holder || cannot_keep { Route::CurrentOwners } else { Route::Keep }
 }

@@ -5,7 +5,7 @@ use dynamo_types::level::Durability;
 
 use super::{Coordinator, Effects, Node, Notice, Now, Purger, Reply, Ticket, cx, view};
 use crate::interface::message::Body;
-use crate::interface::pending::{AfterSync, Pending};
+use crate::interface::pending::{AfterSync, ExchangeStep, Pending};
 use crate::metadata::consensus::Consensus;
 use crate::store::{Found, Outcome, StoreFailure};
 
@@ -32,6 +32,8 @@ impl Node {
                 let equal = self.anti_entropy.applied(&mut cx, view, step, outcome);
                 self.on_exchanges_done(now, equal, effects);
             }
+            // Noted only now, so that no count from before the write can release a leaving node.
+            (Pending::Exchange(ExchangeStep::KeepAsHint { .. }), _) => cx.note_hints(1),
             (Pending::Sweep(partition), Outcome::Swept(swept)) => {
                 self.transfers.swept(&mut cx, view, partition, Some(swept));
                 self.advance_transfers(now, effects);

@@ -81,6 +81,8 @@ pub enum OpKind {
         /// The purge epoch before the record was read.
         purge_epoch: u64,
     },
+    /// Merge the object of an old copy into an owner's hint, so that the copy can be deleted (rule P14).
+    HintObject { owner: NodeId },
     /// Delete a hint, unless it has changed since it was delivered.
     DeleteHint { owner: NodeId, hash: RecordHash },
     /// Replace the row's corrupt hints. The record must merge enough owners to contain every acknowledged
@@ -136,11 +138,12 @@ impl OpKind {
         }
     }
 
-    /// Whether the operation only deletes, and so is allowed on a full disk.
+    /// Whether the operation only deletes or prepares for that, and so is allowed on a full disk.
     pub fn frees_space(&self) -> bool {
         matches!(
             self,
-            Self::DeleteHint { .. }
+            Self::HintObject { .. }
+                | Self::DeleteHint { .. }
                 | Self::DeleteCorruptHint { .. }
                 | Self::Purge { .. }
                 | Self::Drop
@@ -275,6 +278,10 @@ fn run_kind(op: RowOp, store: &impl StoreView, minters: &mut Minters) -> Done {
             let raised = if is_whole { admit(store, place(false), purge_epoch)? } else { None };
             with(raised, store_hint(store, &row, owner, body))
         }
+        OpKind::HintObject { owner } => match store.object(&row)? {
+            Some(record) => store_hint(store, &row, owner, HintBody::Full(record)),
+            None => Ok((WriteResult::default(), Vec::new())),
+        },
         OpKind::DeleteHint { owner, hash } => delete_hint(store, minters, &row, partition, owner, hash),
         OpKind::RepairHints { record, purge_epoch } => {
             let raised = admit(store, place(false), purge_epoch)?;

@@ -171,7 +171,9 @@ impl Fill {
         let stage = self.filling_from(view, &lacking);
         self.stalled_on =
             lacking.iter().copied().filter(|source| self.unreadable.contains_key(source)).collect();
-        let request = |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch: placed.epoch };
+        let epoch = placed.epoch;
+        let request =
+            |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch, leaves_records: false };
         if let Some(source) = lacking.iter().copied().find(|&source| is_running(request(source))) {
             self.source = Some(source);
             self.set_stage(stage, now);

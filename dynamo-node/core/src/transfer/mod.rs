@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::operation::{Transfer as Shown, TransferStage};
+use dynamo_types::wire::protocol::Protocol;
 
 use crate::context::Context;
 use crate::ids::OpId;
@@ -148,7 +149,7 @@ impl Transfers {
         self.last_tick = Some(cx.now.monotonic);
         let state = view.state();
         let mut requests = self.fill(cx, view, &is_running);
-        requests.extend(self.verify(cx, state, &is_running));
+        requests.extend(self.verify(cx, view, &is_running));
         let mut busy = 0;
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
@@ -290,7 +291,7 @@ impl Transfers {
             }
             _ => None,
         });
-        let (stalled, stalled_on) = stalled.unzip();
+        let (stalled, stalled_on) = stalled.or_else(|| self.full_owner(view)).unzip();
         Progress {
             filled: whole.map(|(&partition, fill)| (partition, fill.epoch)).collect(),
             copies: u32::try_from(self.copies.len()).unwrap_or(u32::MAX) + u32::from(self.is_searching),
@@ -333,6 +334,17 @@ impl Transfers {
             stage_ms: now.since_ms(copy.since),
         });
         fills.chain(copies).collect()
+    }
+
+    /// Why an old copy cannot be deleted, if an owner with a full disk holds it up.
+    fn full_owner(&self, view: View<'_>) -> Option<(String, Vec<NodeId>)> {
+        let now = self.last_tick?;
+        let mut overdue = self.copies.values().flat_map(|copy| copy.overdue_owners(now));
+        let owner = overdue.find(|&owner| view.members.is_disk_full(owner))?;
+        let name = view.state().name_of(owner);
+        let reason =
+            format!("it has records that {name} lacks, whose disk is full; delete data or enlarge that disk");
+        Some((reason, vec![owner]))
     }
 
     fn note_copy(&mut self, cx: &Context<'_>, view: View<'_>, partition: PartitionId) {
@@ -382,10 +394,12 @@ impl Transfers {
     fn verify(
         &mut self,
         cx: &Context<'_>,
-        state: &ClusterState,
+        view: View<'_>,
         is_running: &impl Fn(ExchangeRequest) -> bool,
     ) -> Vec<ExchangeRequest> {
+        let state = view.state();
         let now = cx.now.monotonic;
+        let leaves_records = self.space.is_lacking(view, now) && state.protocol >= Protocol::numbered(8);
         let me = cx.me.node;
         self.verifications.retain(|(from, partition), _| {
             let placed = state.placed(*partition);
@@ -395,8 +409,12 @@ impl Transfers {
         let mut waiting = Vec::new();
         for (&(peer, partition), (_, tried)) in &mut self.verifications {
             let epoch = state.placed(partition).epoch;
-            let request = ExchangeRequest { peer, partition, purpose: Purpose::Verify, epoch };
-            if tried.is_some_and(|tried| now < tried.plus_ms(5 * TICK_MS)) || is_running(request) {
+            let request =
+                ExchangeRequest { peer, partition, purpose: Purpose::Verify, epoch, leaves_records };
+            if tried.is_some_and(|tried| now < tried.plus_ms(5 * TICK_MS))
+                || is_running(request)
+                || is_running(ExchangeRequest { leaves_records: !leaves_records, ..request })
+            {
                 *busy.entry(peer).or_default() += 1;
             } else {
                 waiting.push((tried, request));

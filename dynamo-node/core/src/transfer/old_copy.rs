@@ -19,6 +19,9 @@ use crate::view::View;
 /// The resend interval for owners that have not confirmed.
 const RESEND_MS: u64 = 1_000;
 
+/// An owner that has not confirmed after this long may be unable to.
+const OVERDUE_MS: u64 = 15_000;
+
 /// Deleting this many rows costs about as much as transferring one record.
 const ROWS_PER_RECORD: u64 = 4;
 
@@ -27,6 +30,7 @@ pub(super) struct OldCopy {
     epoch: u64,
     barrier: Barrier,
     asked: BTreeMap<OpId, NodeId>,
+    first_asked_at: Option<Instant>,
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
     pub(super) stage: CopyState,
@@ -60,6 +64,7 @@ impl OldCopy {
             epoch,
             barrier: Barrier::Due,
             asked: BTreeMap::new(),
+            first_asked_at: None,
             asked_at: None,
             verified: BTreeSet::new(),
             stage: CopyState::Verifying,
@@ -108,6 +113,7 @@ impl OldCopy {
         if self.asked_at.is_some_and(|asked| now < asked.plus_ms(RESEND_MS)) {
             return;
         }
+        self.first_asked_at.get_or_insert(now);
         self.asked_at = Some(now);
         for owner in owners.into_iter().filter(|owner| !self.verified.contains(owner)) {
             let asked = self.asked.iter().find(|(_, asked)| **asked == owner).map(|(&op, _)| op);
@@ -115,6 +121,12 @@ impl OldCopy {
             self.asked.insert(op, owner);
             cx.send(owner, Body::Transfer(Transfer::Verify { op, partition }));
         }
+    }
+
+    /// The owners that should have confirmed by now.
+    pub(super) fn overdue_owners(&self, now: Instant) -> impl Iterator<Item = NodeId> {
+        let is_overdue = self.first_asked_at.is_some_and(|at| now.since_ms(at) >= OVERDUE_MS);
+        self.asked.values().copied().filter(move |owner| is_overdue && !self.verified.contains(owner))
     }
 
     /// Handles the end of the barrier that was submitted under `epoch`. A failed one is repeated.

@@ -150,6 +150,7 @@ fn one_stale_key_costs_four_tree_levels_and_one_record() {
         AntiEntropyMessage::Invite { partitions } => format!("{to}: invite {}", partitions.len()),
         AntiEntropyMessage::Stream(_) | AntiEntropyMessage::Page(_) => format!("{to}: stream"),
         AntiEntropyMessage::Unavailable { .. } => format!("{to}: unable"),
+        AntiEntropyMessage::KeepAsHints { rows, .. } => format!("{to}: keep {}", rows.len()),
     });
     let expected = [
         "2: roots of 16",

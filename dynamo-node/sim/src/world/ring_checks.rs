@@ -421,8 +421,8 @@ impl World {
         write.dots.iter().any(has)
     }
 
-    /// X3: rows of an old copy must be on all serving owners, in this node's view, before they are deleted.
-    /// Future owners copy from those.
+    /// X3: rows of an old copy must be on all serving owners, in this node's view, or in hints for them, before they
+    /// are deleted. Future owners copy from those.
     pub(super) fn before_sweep(&mut self, position: usize, lane: usize) {
         let Some((partition, rows)) = self.machine(position).disk.before_sweep(lane) else { return };
         let node = self.machine(position).node.as_ref();
@@ -444,7 +444,10 @@ impl World {
                     || self.is_truncated(row)
             };
             let lacking = rows.iter().find(|(row, record)| {
-                !is_excused(row) && !self.has_synced(at, row, record) && !self.registry.is_purged(row, record)
+                !is_excused(row)
+                    && !self.has_synced(at, row, record)
+                    && !self.has_fallback_synced(owner.me.node, row, record)
+                    && !self.registry.is_purged(row, record)
             });
             if let Some((row, _)) = lacking {
                 let name = &self.machine(position).me.name;

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use dynamo_core::interface::input::Input;
 use dynamo_core::record::row::Row;
 use dynamo_core::record::{Garbage, Motion, Record, RecordHash};
-use dynamo_core::store::{OpKind, Outcome, QuarantineProgress, StoreOp, StoreQuery, Ticket, WriteResult};
+use dynamo_core::store::{
+    HintBody, OpKind, Outcome, QuarantineProgress, StoreOp, StoreQuery, Ticket, WriteResult,
+};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Dot;
 use dynamo_types::id::NodeId;
@@ -270,14 +272,25 @@ impl World {
 
     /// Whether a machine's synced row covers a record, ignoring purged writes.
     pub(super) fn has_synced(&self, position: usize, row: &Row, record: &Record) -> bool {
-        let Some(persisted) = self.machine(position).disk.durable.objects.get(row) else { return false };
+        let persisted = self.machine(position).disk.durable.objects.get(row);
+        persisted.is_some_and(|persisted| self.covers(persisted, row, record))
+    }
+
+    /// Whether some disk has synced a record as a full hint for an owner.
+    pub(super) fn has_fallback_synced(&self, owner: NodeId, row: &Row, record: &Record) -> bool {
+        let mut hints =
+            self.machines.iter().filter_map(|machine| machine.disk.durable.hints.get(&owner)?.get(row));
+        hints.any(|hint| matches!(hint, HintBody::Full(hint) if self.covers(hint, row, record)))
+    }
+
+    fn covers(&self, persisted: &Record, row: &Row, record: &Record) -> bool {
         let mut merged = Record::clone(persisted);
         merged.merge(record);
         let was_purged =
             |dot: &Dot| persisted.clock.get(dot.actor) == 0 && self.registry.was_purged(row, *dot);
         let purged: Vec<Dot> = merged.clock.iter().filter(was_purged).collect();
         purged.iter().for_each(|dot| merged.clock.forget(dot.actor));
-        merged == **persisted
+        merged == *persisted
     }
 
     pub(super) fn begin_commit(&mut self, position: usize) {

@@ -187,6 +187,7 @@ fn may_raise_epoch(state: &StoreState, op: &RowOp) -> bool {
         | OpKind::DeleteCorruptHint { .. }
         | OpKind::Purge { .. }
         | OpKind::Drop
+        | OpKind::HintObject { .. }
         | OpKind::DropCorrupt => None,
     };
     carried.is_some_and(|epoch| epoch > state.epochs.get(op.partition).raised)

@@ -92,7 +92,7 @@ checks! {
     Refuses "refuses":
         "A node is rejecting writes, usually because its disk is full or its data files were removed.",
         "`dynamo-ctl node show NODE` shows the free space; the finding shows how much is required.",
-        "Free disk space outside its data directory, and the node resumes writes automatically. If its data files were removed, take a backup first, then restart it.";
+        "Free disk space outside its data directory, delete data or join more nodes, and the node resumes writes automatically. If its data files were removed, take a backup first, then restart it.";
     Uncompared "uncompared":
         "A node has yet to catch up on writes that it missed while it was down or full. Its \"not found\" responses for unrepaired partitions do not count towards R.",
         "`dynamo-ctl repair status` shows its last repair with each peer.",

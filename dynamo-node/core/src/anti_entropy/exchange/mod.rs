@@ -163,6 +163,10 @@ impl Exchange {
         self.bucket.is_some()
     }
 
+    fn leaves_records(&self) -> bool {
+        self.request.is_some_and(|request| request.leaves_records)
+    }
+
     /// Returns the progress since the last call.
     pub(super) fn take_progress(&mut self) -> ExchangeProgress {
         std::mem::take(&mut self.progress)
@@ -295,7 +299,8 @@ impl Exchange {
                 // Streaming reads more at the source than listing and fetching do, but takes half the round trips.
                 // Only its pages have a size that can follow the transfer limit.
                 let is_better = view.members.is_far(self.peer) || self.bytes_per_second > 0;
-                self.streams = is_bulk || (is_better && !lacks_data && !self.is_partial());
+                self.streams =
+                    is_bulk || (is_better && !lacks_data && !self.is_partial() && !self.leaves_records());
                 self.is_peer_intact &= !lacks_data;
                 self.peer_lacks_data = lacks_data && self.needs_intact_peer(cx, view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
@@ -507,6 +512,14 @@ impl Exchange {
 
     /// Requests records. A transfer, and any exchange under a transfer limit, first waits for [`Self::release`].
     fn fetch(&mut self, cx: &mut Context<'_>, wanted: Vec<Row>) {
+        if let Some(ExchangeRequest { partition, leaves_records: true, .. }) = self.request {
+            self.stage = ExchangeState::Records { wanted: Vec::new(), unsynced: 0 };
+            return self.send_request(cx, |op| AntiEntropyMessage::KeepAsHints {
+                op,
+                partition,
+                rows: wanted,
+            });
+        }
         self.stage = ExchangeState::Held { wanted };
         if !self.is_paced() {
             self.release(cx);

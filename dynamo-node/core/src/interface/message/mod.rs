@@ -549,6 +549,14 @@ pub enum AntiEntropyMessage {
     /// Requests a page of streamed records. Answered by [`AntiEntropyMessage::Page`].
     Stream(Box<StreamRequest>),
     Page(Box<StreamReply>),
+    /// Replaces [`AntiEntropyMessage::Fetch`] if the requester has no space. The holder of an old copy keeps these records
+    /// as hints, and then sends an empty [`AntiEntropyMessage::Records`].
+    KeepAsHints {
+        #[serde(with = "MessageSince::<8>")]
+        op: OpId,
+        partition: PartitionId,
+        rows: Vec<Row>,
+    },
 }
 
 /// The messages by which waiting nodes agree on the first metadata version. `op` is always the initiator's.
@@ -586,6 +594,7 @@ impl AntiEntropyMessage {
             | Self::List { op, .. }
             | Self::Rows { op, .. }
             | Self::Fetch { op, .. }
+            | Self::KeepAsHints { op, .. }
             | Self::Records { op, .. }
             | Self::Unavailable { op, .. } => Some(*op),
             Self::Stream(request) => Some(request.op),

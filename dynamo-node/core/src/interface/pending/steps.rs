@@ -106,6 +106,8 @@ pub(crate) enum ExchangeStep {
     /// A sync barrier at the end of an exchange, because matching rows that are only applied can still be
     /// lost.
     Barrier { equal: ExchangeResult },
+    /// Turns an object of an old copy into a hint, as part of this batch.
+    KeepAsHint { batch: OpId },
     /// A read for a peer's request.
     Answer { to: NodeId, op: OpId, about: PeerRequest },
 }

@@ -219,7 +219,7 @@ fn rejected_writes(snapshot: &ClusterSnapshot, node: &Member, report: &Observed)
                 machine.data_dir,
                 size(report.store.disk_used_bytes)
             ))
-            .advise("free disk space, but do not delete store files; writes resume automatically");
+            .advise("free disk space, but do not delete store files, or start new nodes and run `dynamo-ctl node join NEW --wait`; writes resume automatically");
     Some(finding.with_host_command(snapshot, node, |_| Some(largest)))
 }
 
