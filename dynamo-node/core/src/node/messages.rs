@@ -203,7 +203,7 @@ impl Node {
         let is_member = |view: &View<'_>| view.state().members.contains_key(&from);
         if let Some(own) = self.metadata.as_ref()
             && view!(self).as_ref().is_some_and(is_member)
-            && let Some(epochs) = self.members.unknown_epochs.on_message(&own.state, self.me.node, &body)
+            && let Some(epochs) = self.members.on_epochs(&own.state, from, &body)
         {
             return self.follow_purge_epochs(now, epochs, effects);
         }

@@ -43,6 +43,7 @@ pub(crate) use waiting::WaitingNodes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_types::id::NodeId;
+use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::frame::Traffic;
 
@@ -381,6 +382,17 @@ impl Members {
     /// Asks owners for the purge epochs that this node does not know yet (rule P9).
     pub(crate) fn request_epochs(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
         self.unknown_epochs.tick(cx, state, &self.liveness);
+    }
+
+    /// Handles a response to such a request, and returns the epochs to adopt. `None` for any other message.
+    pub(crate) fn on_epochs(
+        &mut self,
+        state: &ClusterState,
+        from: NodeId,
+        body: &Body,
+    ) -> Option<Vec<(PartitionId, u64)>> {
+        let is_intact = self.integrity.get(&from) == Some(&Integrity::Intact);
+        self.unknown_epochs.on_message(state, &self.liveness, self.me, is_intact, body)
     }
 
     /// Whether a node is up or suspect.

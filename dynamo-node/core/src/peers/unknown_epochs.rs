@@ -5,7 +5,8 @@
 //! the epoch, in response to a request for Merkle roots.
 //!
 //! If every owner has lost its store, only the other members still have the epoch. New owners must adopt it before
-//! they accept writes, for the same reason. A purge request that advances nothing reads it from such a *witness*.
+//! they accept writes, for the same reason. A purge request that advances nothing reads it from such a *witness*. A fallback
+//! asks one too while all owners are down.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -92,8 +93,9 @@ impl UnknownEpochs {
         let me = cx.me.node;
         let mut requests = BTreeMap::<NodeId, Vec<_>>::new();
         for &partition in &self.partitions {
-            if is_orphaned(state, me, partition) || (self.rounds > 0 && state.placed(partition).is_holder(me))
-            {
+            let has_asked_owners = self.rounds > 0
+                && (state.placed(partition).is_holder(me) || are_owners_away(state, liveness, me, partition));
+            if is_orphaned(state, me, partition) || has_asked_owners {
                 let all: Vec<NodeId> = witnesses(state, liveness, me, partition).collect();
                 if let Some(&witness) = all.get(self.rounds % all.len().max(1)) {
                     requests.entry(witness).or_default().push((partition, 0));
@@ -119,21 +121,24 @@ impl UnknownEpochs {
     }
 
     /// Handles a response, and returns the purge epochs to adopt. `None` if the message does not answer one of this
-    /// module's requests.
+    /// module's requests. `is_intact` says whether the sender has reported that it lacks no data.
     pub(crate) fn on_message(
         &mut self,
         state: &ClusterState,
+        liveness: &LivenessTable,
         me: NodeId,
+        is_intact: bool,
         body: &Body,
     ) -> Option<Vec<(PartitionId, u64)>> {
         match body {
             Body::AntiEntropy(message) => self.on_owners_response(message),
             Body::Purge(PurgeMessage::RaiseReply { op, epochs, .. }) if self.asked_witnesses.contains(op) => {
                 // A witness may have lost data too, so its word is final only if no owner can be asked.
-                for (partition, _) in
-                    epochs.iter().filter(|(partition, _)| is_orphaned(state, me, *partition))
-                {
-                    self.partitions.remove(partition);
+                for &(partition, _) in epochs {
+                    let is_needed = is_intact && are_owners_away(state, liveness, me, partition);
+                    if is_needed || is_orphaned(state, me, partition) {
+                        self.partitions.remove(&partition);
+                    }
                 }
                 Some(epochs.iter().map(|&(partition, epoch)| (partition, epoch.raised)).collect())
             }
@@ -159,6 +164,17 @@ impl UnknownEpochs {
 /// Whether all other owners were declared lost, or there are none.
 fn is_orphaned(state: &ClusterState, me: NodeId, partition: PartitionId) -> bool {
     state.placed(partition).current.iter().all(|&owner| owner == me || state.is_lost(owner))
+}
+
+/// Whether this node would have to stand in for the owners, none of which is up.
+fn are_owners_away(
+    state: &ClusterState,
+    liveness: &LivenessTable,
+    me: NodeId,
+    partition: PartitionId,
+) -> bool {
+    let placed = state.placed(partition);
+    !placed.is_holder(me) && !placed.readers().iter().any(|&owner| liveness.is_up(owner))
 }
 
 /// The established members that do not own a partition, and are not down.

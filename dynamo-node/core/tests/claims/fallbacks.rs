@@ -128,3 +128,28 @@ fn a_fallback_that_cannot_store_hints_yet_blocks_no_write() {
         }
     }
 }
+
+#[test]
+fn a_wiped_node_stands_in_for_owners_that_are_all_down() {
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("cart");
+    let others: Vec<u64> = (1..=5).filter(|node| !owners.contains(node)).collect();
+    fixture.put(1, "cart", "milk");
+    fixture.delete(1, "cart");
+    while fixture.object(owners[0], "cart").is_some() {
+        fixture.run_for(60_000);
+    }
+    owners.iter().for_each(|&owner| fixture.stop(owner));
+    fixture.stop(others[0]);
+    fixture.wipe(others[0]);
+    fixture.start(others[0]);
+    fixture.connect(others[0]);
+    fixture.run_for(12_000);
+    fixture.put(others[1], "cart", "tea");
+
+    // Hints under a wrong epoch would be quarantined.
+    fixture.stop(others[1]);
+    owners.iter().for_each(|&owner| fixture.start(owner));
+    fixture.run_for(20_000);
+    assert_eq!(fixture.get(owners[0], "cart"), ["tea"]);
+}
