@@ -9,25 +9,33 @@ use dynamo_types::wire::operation::Operation;
 use dynamo_types::wire::plan::Change;
 
 use crate::context::Context;
-use crate::interface::message::NodeInfo;
+use crate::interface::message::{Integrity, NodeInfo};
 use crate::metadata::{ClusterState, Member, Status};
 use crate::time::Instant;
 use crate::view::View;
 
 /// An operator often joins such a node again at once, which delivers its copies too. A readmission would get in the way,
-/// so it waits for this many times `down_after_ms`, unless a member has been lost since.
+/// so it waits for this many times `down_after_ms`, unless a member has been lost or has lost data since.
 const GRACE_TIMEOUTS: u64 = 12;
 
 #[derive(Debug, Default)]
 pub(super) struct Readmission {
     /// Since when each joiner could have been readmitted.
     returned: BTreeMap<NodeId, Instant>,
-    /// The joiners that were dismissed before a member was lost. The metadata shows that only until the first of them is
-    /// readmitted, because their operation then becomes the latest again.
+    /// The joiners that were dismissed before a member or its data was lost. The metadata shows the former only until the first
+    /// of them is readmitted, because their operation then becomes the latest again.
     urgent: BTreeSet<NodeId>,
 }
 
 impl Readmission {
+    /// Notes a member that has lost data. It may have rebuilt by the time that a joiner returns.
+    pub(super) fn watch(&mut self, view: View<'_>) {
+        let state = view.state();
+        if state.members.keys().any(|&member| view.members.integrity_of(member) != Integrity::Intact) {
+            self.urgent.extend(state.dismissed());
+        }
+    }
+
     /// Drafts the readmission if one is due. No operation may be running.
     pub(super) fn tick(&mut self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
         let state = view.state();

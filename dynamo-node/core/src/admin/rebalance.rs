@@ -85,6 +85,7 @@ impl Rebalance {
         own_progress: impl FnOnce() -> Progress,
     ) -> Option<ClusterState> {
         let state = view.state();
+        self.readmission.watch(view);
         let is_coordinator = Self::is_coordinator(view, cx.me.node);
         if state.transition.is_none() || !is_coordinator {
             self.reports.clear();

@@ -14,6 +14,11 @@ impl ClusterState {
         self.operations.iter().find(|ended| ended.dropping.contains(&node))
     }
 
+    /// All such nodes.
+    pub(crate) fn dismissed(&self) -> impl Iterator<Item = NodeId> {
+        self.operations.iter().flat_map(|ended| ended.dropping.iter().copied())
+    }
+
     /// Takes the last step of that operation again, with the joiner as a member. `self` is the next version.
     pub(crate) fn resume_cancellation(&mut self, node: NodeId, member: Member) {
         let Some(at) = self.operations.iter().position(|ended| ended.dropping.contains(&node)) else {

@@ -28,6 +28,7 @@ mod buckets;
 mod consensus;
 mod data_loss;
 mod decoders;
+mod dismissal;
 mod distance;
 mod duplicates;
 mod fallbacks;
