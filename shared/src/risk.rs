@@ -6,6 +6,9 @@ use std::collections::BTreeSet;
 
 use crate::id::{Name, NodeId};
 
+/// How messages name a joiner that was dismissed while it was down. The cluster keeps only its id.
+pub const DISMISSED_JOINER: &str = "the joiner of a cancelled operation";
+
 /// Whether a member can be relied on for the writes that it has acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -39,15 +42,22 @@ impl<'a> Holder<'a> {
 ///
 /// Any member can take a write of its site, as an owner, a fallback or a joiner, so any W of them suffice. Other sites
 /// do not count, since the write may not have reached them. `write_quorum` is the lowest W of any bucket or partition.
-pub fn sole_holders(members: &[Holder<'_>], write_quorum: u8) -> BTreeSet<NodeId> {
+///
+/// `dismissed` are the joiners that were dismissed while they were down. Their sites are unknown, so they count in each.
+pub fn sole_holders(
+    members: &[Holder<'_>],
+    dismissed: &BTreeSet<NodeId>,
+    write_quorum: u8,
+) -> BTreeSet<NodeId> {
     let lost = members.iter().filter(|member| member.standing == Standing::Lost);
     let sites: BTreeSet<Option<&Name>> = lost.map(|member| member.site).collect();
     let mut holders = BTreeSet::new();
     for site in sites {
         let local = || members.iter().filter(|member| member.site == site);
         let gone = || local().filter(|member| member.standing != Standing::Intact);
-        if gone().count() >= local().count().min(write_quorum.into()) {
+        if gone().count() + dismissed.len() >= local().count().min(write_quorum.into()) {
             holders.extend(gone().map(|member| member.node));
+            holders.extend(dismissed);
         }
     }
     holders
@@ -64,7 +74,7 @@ mod tests {
         let members: Vec<Holder<'_>> = members
             .map(|((node, &(_, standing)), site)| Holder::new(NodeId(node), Some(site), standing))
             .collect();
-        sole_holders(&members, write_quorum).into_iter().map(|node| node.0).collect()
+        sole_holders(&members, &BTreeSet::new(), write_quorum).into_iter().map(|node| node.0).collect()
     }
 
     #[test]

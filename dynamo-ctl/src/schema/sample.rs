@@ -101,6 +101,7 @@ pub(crate) fn view() -> ClusterView {
         revoked: Vec::new(),
         protocol: Protocol::NEWEST,
         stalled_on: Vec::new(),
+        dismissed: Vec::new(),
         history: vec![
             change_of_ring(3, Some(OPERATION), 2),
             RingChange { before: Vec::new(), ..change_of_ring(1, None, 24) },

@@ -169,6 +169,7 @@ pub(crate) fn cluster() -> ClusterView {
         revoked: Vec::new(),
         protocol: Protocol::NEWEST,
         stalled_on: Vec::new(),
+        dismissed: Vec::new(),
     }
 }
 

@@ -311,6 +311,7 @@ mod tests {
             revoked: Vec::new(),
             protocol: Protocol::NEWEST,
             stalled_on: Vec::new(),
+            dismissed: Vec::new(),
             history: Vec::new(),
         }
     }

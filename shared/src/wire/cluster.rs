@@ -65,6 +65,9 @@ pub struct ClusterView {
     /// If the running operation is stalled, the nodes that it waits for.
     #[serde(with = "InfoSince::<8>")]
     pub stalled_on: Vec<NodeId>,
+    /// The joiners that were dismissed while they were down, and have yet to deliver their copies.
+    #[serde(with = "InfoSince::<8>")]
+    pub dismissed: Vec<NodeId>,
 }
 
 /// A revoked certificate.

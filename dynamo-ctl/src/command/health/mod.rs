@@ -87,7 +87,7 @@ impl Subcommand for Health {
             nodes: facts(&survey, &lost),
             is_diverged: survey.findings.iter().any(|finding| finding.code == Check::Diverged),
             backlog: backlog(&survey),
-            sole_holders: risk::sole_holders(&survey, &lost),
+            sole_holders: risk::sole_holders(&members.view, &survey, &lost),
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
         };
         let mut document = report::document(&scenario, &scenario.partitions());

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_ops::health::{PartitionHealth, Presence, Service};
+use dynamo_types::risk::DISMISSED_JOINER;
 
 use super::Scenario;
 use crate::cluster::health::voters;
@@ -146,6 +147,8 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
     }
     let longest = local.iter().map(|partition| partition.owners.len()).max().unwrap_or(0);
     let (voters_up, voters) = voters(nodes);
+    let has_dismissed_holder =
+        scenario.sole_holders.iter().any(|&holder| nodes.iter().all(|node| node.view.node != holder));
     HealthHead {
         health: match (unavailable, whole) {
             (0, whole)
@@ -199,6 +202,7 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
             .iter()
             .filter(|node| scenario.sole_holders.contains(&node.view.node))
             .map(|node| node.view.name.to_string())
+            .chain(has_dismissed_holder.then(|| DISMISSED_JOINER.to_owned()))
             .collect(),
     }
 }

@@ -9,7 +9,7 @@ use dynamo_types::wire::cluster::{NodeView, Status};
 use crate::cluster::survey::Survey;
 use crate::prelude::*;
 
-pub(super) fn sole_holders(survey: &Survey, lost: &[NodeId]) -> BTreeSet<NodeId> {
+pub(super) fn sole_holders(view: &ClusterView, survey: &Survey, lost: &[NodeId]) -> BTreeSet<NodeId> {
     if lost.is_empty() {
         return BTreeSet::new();
     }
@@ -37,7 +37,8 @@ pub(super) fn sole_holders(survey: &Survey, lost: &[NodeId]) -> BTreeSet<NodeId>
             members.push(Holder::new(member.node, sites.of(member.node), standing));
         }
     }
-    risk::sole_holders(&members, write_quorum(survey))
+    let dismissed = view.dismissed.iter().copied().collect();
+    risk::sole_holders(&members, &dismissed, write_quorum(survey))
 }
 
 /// The fewest disks that can acknowledge a write: the W of any partition or bucket, or the majority of a conditional write.

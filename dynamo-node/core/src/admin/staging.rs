@@ -336,6 +336,7 @@ impl Observations {
             ring: &state.ring,
             members: &state.members,
             left: &state.left,
+            dismissed: state.dismissed().collect(),
             waiting: &self.waiting,
             observed: &self.observed,
             limits: state.limits,

@@ -36,6 +36,7 @@ pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) 
         revoked: state.revoked.values().cloned().collect(),
         protocol: state.protocol,
         stalled_on,
+        dismissed: state.dismissed().collect(),
     }
 }
 

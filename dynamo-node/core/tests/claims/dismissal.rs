@@ -3,9 +3,10 @@
 use dynamo_core::interface::message::Body;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::operation::OperationState;
+use dynamo_types::wire::plan::Change;
 
 use crate::fixture::Fixture;
-use crate::ring::join;
+use crate::ring::{join, name};
 
 /// Only node 1 and the dismissed node 4 have the key `cart`.
 fn with_dismissed_joiner() -> Fixture {
@@ -40,4 +41,19 @@ fn a_dismissed_joiner_delivers_its_copies_at_once_if_a_member_has_lost_data() {
     fixture.connect(4);
     fixture.run_for(15_000);
     assert_eq!(fixture.get(2, "cart"), ["milk"]);
+}
+
+#[test]
+fn a_plan_warns_that_a_lost_member_and_a_dismissed_joiner_may_have_had_the_only_copies() {
+    let mut fixture = with_dismissed_joiner();
+    fixture.stop(1);
+    fixture.add_node(5);
+    fixture.run_for(6_000);
+    let replace = Change::Replace { node: name(1), by: name(5) };
+    fixture.admin(2, Command::stage(vec![replace], None)).unwrap();
+    let blockers = fixture.plan(2).blockers;
+    let warns = |reason: &str| {
+        reason.contains("node-1, the joiner of a cancelled operation") && reason.contains("may be lost")
+    };
+    assert!(blockers.iter().any(|blocker| warns(&blocker.reason)), "{blockers:?}");
 }

@@ -81,7 +81,9 @@ fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> 
     };
     let result = "writes acknowledged only by those nodes may be lost";
     too_few_sources(input, movement, |node| holders.contains(node), [state, result]).or_else(|| {
-        let names: Vec<String> = holders.iter().map(|&node| input.name_of(node)).collect();
+        let mut names: Vec<String> = holders.iter().map(|&node| input.name_of(node)).collect();
+        names.sort();
+        names.dedup();
         let reason = format!(
             "too many nodes are gone, and they may have stood in for other replicas ({} {state}): {result}; bring one of \
              them back",

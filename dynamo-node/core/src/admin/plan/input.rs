@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use dynamo_types::id::{BucketId, ClusterId, Name, NodeId, OperationId};
 use dynamo_types::map::Bucket;
 use dynamo_types::quorum::Quorum;
+use dynamo_types::risk::DISMISSED_JOINER;
 use dynamo_types::wire::balance::{PartitionLoad, Reassignment};
 use dynamo_types::wire::cluster::TransferLimits;
 use dynamo_types::wire::status::Liveness;
@@ -37,6 +38,8 @@ pub(crate) struct PlannerInput<'a> {
     pub(crate) members: &'a BTreeMap<NodeId, Member>,
     /// Former members, whose ids are never reused.
     pub(crate) left: &'a BTreeMap<NodeId, Name>,
+    /// The joiners that were dismissed while they were down, and have yet to deliver their copies.
+    pub(crate) dismissed: BTreeSet<NodeId>,
     /// Recently seen nodes that have an empty store and are waiting to join.
     pub(crate) waiting: &'a BTreeMap<NodeId, WaitingNode>,
     /// This node's observations of all nodes. It counts itself as up.
@@ -126,6 +129,10 @@ impl PlannerInput<'_> {
     pub(super) fn name_of(&self, node: NodeId) -> String {
         let waiting = || self.waiting.get(&node).map(|newcomer| &newcomer.name);
         let name = self.members.get(&node).map(|member| &member.name).or_else(waiting);
-        name.map_or_else(|| node.to_string(), Name::to_string)
+        match name {
+            Some(name) => name.to_string(),
+            None if self.dismissed.contains(&node) => DISMISSED_JOINER.to_owned(),
+            None => node.to_string(),
+        }
     }
 }

@@ -28,5 +28,5 @@ pub(crate) fn sole_holders(input: &PlannerInput<'_>, lost: &BTreeSet<NodeId>) ->
     let members = input.members.iter().filter(|&(&node, _)| !is_in_new_site(node));
     let members: Vec<Holder<'_>> =
         members.map(|(&node, member)| Holder::new(node, input.site_of(member), standing(node))).collect();
-    risk::sole_holders(&members, write_quorum.unwrap_or(1))
+    risk::sole_holders(&members, &input.dismissed, write_quorum.unwrap_or(1))
 }

@@ -53,7 +53,7 @@ fn a_dismissed_joiner_delivers_the_writes_of_a_member_that_was_removed() {
     t.lose_held();
     release_all(t);
     t.advance(8_000);
-    let removal = t.change(2, vec![remove(1)]).unwrap();
+    let removal = t.change_insisting(2, vec![remove(1)]).unwrap();
     assert!(t.await_operation(removal));
     assert!(keys.iter().all(|key| t.node(2).get(key).is_empty()));
 
@@ -117,7 +117,7 @@ fn no_dismissed_joiner_waits_once_a_member_has_been_lost() {
     let t = &mut dismiss_four_joiners();
     t.node(4).stop();
     t.advance(8_000);
-    let removal = t.change(1, vec![remove(4)]).unwrap();
+    let removal = t.change_insisting(1, vec![remove(4)]).unwrap();
     assert!(t.await_operation(removal));
     (5..=8).for_each(|node| t.node(node).start());
     t.advance(12_000);

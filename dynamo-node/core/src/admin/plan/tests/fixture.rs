@@ -142,6 +142,7 @@ impl Fixture {
             ring: &self.ring,
             members: &self.members,
             left: &self.left,
+            dismissed: std::collections::BTreeSet::new(),
             waiting: &self.waiting,
             observed: &self.observed,
             limits: self.limits,
