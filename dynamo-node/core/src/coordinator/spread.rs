@@ -436,7 +436,35 @@ fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> Sma
             targets.push(Target { node, fallback_for: None });
         }
     }
+    if !options.strict {
+        let spares = fallbacks_outside_ring(view, list, options, &targets);
+        targets.extend(spares);
+    }
     targets
+}
+
+/// Members without partitions, such as joiners, stand in only as far as the quorum needs them.
+fn fallbacks_outside_ring(
+    view: View<'_>,
+    list: &PreferenceList,
+    options: SpreadOptions,
+    targets: &[Target],
+) -> Vec<Target> {
+    let state = view.state();
+    let usable = || targets.iter().filter(|target| view.members.is_responsive(target.node));
+    let needed = list.lists.iter().map(|owners| options.w(state, owners)).max().unwrap_or(0);
+    let is_absent =
+        |&owner: &NodeId| usable().all(|target| target.fallback_for.unwrap_or(target.node) != owner);
+    let is_spare = |&node: &NodeId| {
+        can_take(view, list, node)
+            && view.members.is_responsive(node)
+            && !list.holders.contains(&node)
+            && targets.iter().all(|target| target.node != node)
+    };
+    let pairs =
+        state.members.keys().copied().filter(is_spare).zip(list.holders.iter().copied().filter(is_absent));
+    let missing = usize::from(needed).saturating_sub(usable().count());
+    pairs.take(missing).map(|(node, owner)| Target { node, fallback_for: Some(owner) }).collect()
 }
 
 /// The owners in other sites that can take the write now. The rest get a hint, and no fallback.

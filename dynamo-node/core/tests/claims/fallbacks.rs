@@ -1,11 +1,14 @@
 //! How fallbacks are chosen and counted in sloppy quorums (Dynamo §4.6).
 
 use crate::fixture::{Fixture, RequestOptions};
+use crate::ring::{assert_readable, join};
 use dynamo_core::interface::message::{Body, Envelope};
 use dynamo_core::store::HintBody;
 use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::level::Durability;
 use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::operation::OperationState;
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::rpc::{Answer, Verb};
 
@@ -152,4 +155,24 @@ fn a_wiped_node_stands_in_for_owners_that_are_all_down() {
     owners.iter().for_each(|&owner| fixture.start(owner));
     fixture.run_for(20_000);
     assert_eq!(fixture.get(owners[0], "cart"), ["tea"]);
+}
+
+#[test]
+fn a_member_and_a_joiner_without_partitions_accept_every_write() {
+    let mut fixture = Fixture::of(4);
+    fixture.add_node(5);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
+    let operation = fixture.change(1, &[join(5)]);
+    fixture.run_for(3_000);
+    (2..=4).for_each(|node| fixture.stop(node));
+    fixture.run_for(6_000);
+    for key in 0..100 {
+        fixture.put([1, 5][key % 2], &format!("key-{key}"), &format!("value-{key}"));
+    }
+    (2..=4).for_each(|node| fixture.start(node));
+    fixture.run_for(8_000);
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    fixture.run_for(8_000);
+    assert_readable(&mut fixture, 2, 100);
 }
