@@ -269,6 +269,14 @@ impl StoreState {
         (!is_short).then_some(claim)
     }
 
+    /// The free space that a compaction needs, if its lack of that blocks flushes. Otherwise zero.
+    pub(crate) fn blocked_compaction_bytes(&self) -> u64 {
+        if !self.scheduler.is_out_of_space() {
+            return 0;
+        }
+        self.scheduler.wanted_bytes.load(Relaxed).saturating_add(self.needed_bytes())
+    }
+
     /// The free space needed for flushes and the node's metadata.
     pub(crate) fn needed_bytes(&self) -> u64 {
         self.engine.memtable_bytes().max(reserve::FREE_BYTES_MIN).saturating_mul(2)
