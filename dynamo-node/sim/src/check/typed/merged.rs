@@ -154,7 +154,9 @@ impl History<'_> {
     fn remover(&self, add: &Step<'_>, name: usize, read: &Step<'_>) -> Option<&Step<'_>> {
         self.before(read).filter(|other| self.limits.must_be_visible(other.entry, read.entry)).find(|other| {
             let replaces = other.resets || other.removed.contains(&name) || other.added.contains(&name);
-            let is_earlier = |at: Deadline| !at.may_have_passed(add.entry.ended_us);
+            // A fast clock may have found the key expired, and the addition then has no TTL.
+            let added_us = add.entry.ended_us.saturating_add(self.limits.skew_ms * 1_000);
+            let is_earlier = |at: Deadline| !at.may_have_passed(added_us);
             let lives_under_ttl = other.marker == add.marker
                 || self.has_seen(other, add)
                 || (self.precedes(other, add) && other.deadline.is_some_and(is_earlier));
