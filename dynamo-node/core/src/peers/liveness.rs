@@ -58,6 +58,8 @@ struct PeerState {
 pub(crate) struct LivenessTable {
     peers: BTreeMap<NodeId, PeerState>,
     last_tick: Option<Instant>,
+    /// When a known peer was last heard again after none had been reachable.
+    reconnected: Option<Instant>,
 }
 
 /// A snapshot of one peer's state.
@@ -120,6 +122,11 @@ impl LivenessTable {
         })
     }
 
+    /// Whether this node has only just regained its first peer, so that the others may be about to respond too.
+    pub(crate) fn is_reconnecting(&self, cx: &Context<'_>) -> bool {
+        self.reconnected.is_some_and(|at| cx.now.monotonic.since_ms(at) < cx.config.reroute_after_ms)
+    }
+
     /// The peers that are up.
     pub(crate) fn up(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.peers.iter().filter(|(_, peer)| peer.liveness == Liveness::Up).map(|(&node, _)| node)
@@ -163,6 +170,12 @@ impl LivenessTable {
         version_id: Option<VersionId>,
         cx: &mut Context<'_>,
     ) -> bool {
+        if !self.is_reachable(node)
+            && self.boot_of(node) != Boot::default()
+            && self.peers.keys().all(|&peer| !self.is_reachable(peer))
+        {
+            self.reconnected = Some(cx.now.monotonic);
+        }
         let Some(peer) = self.peers.get_mut(&node) else { return false };
         peer.version_id = version_id;
         peer.boot = peer.boot.max(boot);

@@ -182,6 +182,29 @@ fn a_node_that_reaches_nobody_stores_no_update() {
 }
 
 #[test]
+fn an_owner_that_first_regains_a_fallback_waits_for_the_other_owners() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    [a, c, d].into_iter().for_each(|other| fixture.split(b, other));
+    fixture.run_for(6_000);
+    exact(&mut fixture, a, INCR).unwrap();
+    // The fallback misses the second increment.
+    [a, c].into_iter().for_each(|other| fixture.split(d, other));
+    assert_eq!(exact(&mut fixture, a, INCR), Ok(Output::Integer(2)));
+    fixture.heal();
+    [a, c].into_iter().for_each(|other| fixture.split(b, other));
+    fixture.is_lost = |body| matches!(body, Body::Stored { .. });
+    fixture.connect(b);
+    fixture.settle();
+    fixture.is_lost = |_| false;
+    let update = Update::new(fixture.bucket(), fixture.row(KEY).key().clone(), vec![INCR]).or_convergent();
+    let call = fixture.begin(4_000, b, None, Verb::Update(update));
+    fixture.advance(10);
+    fixture.heal();
+    fixture.connect(b);
+    assert_eq!(finish(&mut fixture, call), Ok(Output::Integer(3)));
+}
+
+#[test]
 fn a_put_leaves_a_dead_coordinator_within_milliseconds() {
     for position in 1..4 {
         let (mut fixture, nodes @ [a, b, ..]) = cluster();

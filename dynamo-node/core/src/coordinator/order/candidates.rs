@@ -92,9 +92,9 @@ pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, partition: Partitio
 }
 
 /// Whether a write gives up the key's order, because it would wait for a majority in vain. A node that reaches nobody
-/// keeps waiting: what it stored alone would merge with later writes.
+/// keeps waiting: what it stored alone would merge with later writes. So does one whose peers are just returning.
 pub(super) fn gives_up_order(cx: &Context<'_>, view: View<'_>, row: &Row, settings: Settings) -> bool {
-    if has_majority(cx, view, view.partition_of(row)) {
+    if has_majority(cx, view, view.partition_of(row)) || view.members.liveness.is_reconnecting(cx) {
         return false;
     }
     let owners = view.local_readers_of(row);
