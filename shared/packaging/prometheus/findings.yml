@@ -140,7 +140,7 @@ groups:
           ) and on (cluster, node) dynamo_finding{code="uncompared",severity!="note",symptom="false"}
         for: 1m
         annotations:
-          summary: "A node has not finished anti-entropy repair since it started. Its \"not found\" responses for unrepaired partitions do not count towards R."
+          summary: "A node has yet to catch up on writes that it missed while it was down or full. Its \"not found\" responses for unrepaired partitions do not count towards R."
           runbook: dynamo-ctl explain uncompared
       - alert: DynamoLate
         expr: |
