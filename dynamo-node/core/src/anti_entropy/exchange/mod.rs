@@ -3,11 +3,11 @@
 //! The two replicas need never be equal at one instant. The exchange is complete when everything the peer
 //! held at the time of the request is durable here.
 
+mod fetch;
 mod plan;
 mod stream;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
 
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::token::PartitionId;
@@ -21,9 +21,8 @@ use crate::interface::exchange::{
 };
 use crate::interface::message::{AntiEntropyMessage, Body};
 use crate::interface::pending::{ExchangeStep, Pending};
-use crate::record::Record;
 use crate::record::row::Row;
-use crate::store::{Found, NextPage, OpKind, Span, StoreQuery};
+use crate::store::{Found, NextPage, Span, StoreQuery};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -388,37 +387,6 @@ impl Exchange {
         compared
     }
 
-    /// Merges fetched records into the store.
-    fn merge_records(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        records: Vec<(Row, Arc<Record>)>,
-        purge_epoch: u64,
-    ) -> Vec<Compared> {
-        let me = cx.me.node;
-        let exchange = self.id;
-        let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
-        let received: Vec<_> = records.into_iter().filter(|(row, _)| wanted.contains(row)).collect();
-        wanted.retain(|row| !received.iter().any(|(arrived, _)| arrived == row));
-        // A late response must not recreate a partition that this node has since dropped.
-        let is_taken = |row: &Row| view.is_holder(row, me) && !view.is_retired(row);
-        let taken: Vec<_> = received.into_iter().filter(|(row, _)| is_taken(row)).collect();
-        let missing = wanted.len() as u64;
-        *unsynced = taken.len();
-        self.progress.records += taken.len() as u64;
-        self.received(taken.iter().map(|(_, record)| record.value_bytes() as u64).sum());
-        if taken.is_empty() {
-            self.note_missing(missing);
-            return self.page_done(cx, view);
-        }
-        for (row, record) in taken {
-            let pending = Pending::Exchange(ExchangeStep::Merge { exchange, row: row.clone() });
-            cx.update_row(view.synced(row, OpKind::Merge { record, purge_epoch }), pending);
-        }
-        Vec::new()
-    }
-
     fn received(&mut self, bytes: u64) {
         self.progress.bytes += bytes;
         self.received_bytes += bytes;
@@ -495,35 +463,6 @@ impl Exchange {
             self.stage,
             ExchangeState::Held { .. } | ExchangeState::Page { state: PageState::Held { .. }, .. }
         )
-    }
-
-    /// Sends the request for records that was held back.
-    pub(super) fn release(&mut self, cx: &mut Context<'_>) {
-        self.request_page(cx);
-        if let ExchangeState::Held { wanted } = &mut self.stage {
-            let rows = std::mem::take(wanted);
-            self.stage = ExchangeState::Records { wanted: rows.clone(), unsynced: 0 };
-            self.last_progress_at = cx.now.monotonic;
-            if let Some(&partition) = self.differing.front() {
-                self.send_request(cx, |op| AntiEntropyMessage::Fetch { op, partition, rows });
-            }
-        }
-    }
-
-    /// Requests records. A transfer, and any exchange under a transfer limit, first waits for [`Self::release`].
-    fn fetch(&mut self, cx: &mut Context<'_>, wanted: Vec<Row>) {
-        if let Some(ExchangeRequest { partition, leaves_records: true, .. }) = self.request {
-            self.stage = ExchangeState::Records { wanted: Vec::new(), unsynced: 0 };
-            return self.send_request(cx, |op| AntiEntropyMessage::KeepAsHints {
-                op,
-                partition,
-                rows: wanted,
-            });
-        }
-        self.stage = ExchangeState::Held { wanted };
-        if !self.is_paced() {
-            self.release(cx);
-        }
     }
 
     fn is_paced(&self) -> bool {
