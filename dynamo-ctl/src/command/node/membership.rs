@@ -394,7 +394,10 @@ impl Steps {
         let operations = begun.iter().filter_map(|(_, node)| repeat::operation_of(&members.view, node));
         let earlier =
             operations.min_by_key(|operation| operation.state.is_over()).map(|operation| operation.id);
-        if let Some(operation) = earlier.filter(|_| self.wait && !self.dry_run) {
+        if self.wait
+            && !self.dry_run
+            && let Some(operation) = earlier
+        {
             if remaining.is_empty() {
                 return wait(app, members, operation, &self.how).await;
             }

@@ -13,7 +13,7 @@ mod answer;
 mod catch_up;
 mod descent;
 mod exchange;
-mod kept;
+mod hinting;
 mod parallel;
 mod schedule;
 
@@ -40,7 +40,7 @@ use crate::time::Instant;
 use crate::view::View;
 
 use exchange::{Exchange, Plan, Timeouts};
-use kept::KeptRecords;
+use hinting::HintBatches;
 use schedule::Schedule;
 
 /// The byte budget for streamed pages between request and sync. A larger record is sent alone. Far links add
@@ -53,7 +53,7 @@ const STREAM_BYTES_MAX: usize = 32 << 20;
 pub(crate) struct AntiEntropy {
     exchanges: BTreeMap<OpId, Exchange>,
     schedule: Schedule,
-    kept: KeptRecords,
+    hint_batches: HintBatches,
     /// Peers whose scheduled exchanges are deferred.
     defer: BTreeSet<NodeId>,
     /// Per-peer timeouts. A repair that finds equal roots must not reset those of a transfer from a slow peer.
@@ -275,7 +275,7 @@ impl AntiEntropy {
         }
         if let AntiEntropyMessage::KeepAsHints { op, partition, rows } = message {
             if has_complete_copy(partition) && rows.iter().all(|row| view.partition_of(row) == partition) {
-                self.kept.begin(cx, view, from, op, rows);
+                self.hint_batches.begin(cx, view, from, op, rows);
             }
             return Vec::new();
         }
@@ -330,7 +330,7 @@ impl AntiEntropy {
             ExchangeStep::Merge { exchange, .. } if durability >= Durability::Synced => exchange,
             ExchangeStep::Barrier { equal: result } => return Some(vec![result]),
             ExchangeStep::KeepAsHint { batch } => {
-                self.kept.synced(cx, batch);
+                self.hint_batches.synced(cx, batch);
                 return None;
             }
             _ => return None,
@@ -374,7 +374,7 @@ impl AntiEntropy {
                 let reason = failure.to_string();
                 cx.send(to, Body::AntiEntropy(AntiEntropyMessage::Unavailable { op, reason }));
             }
-            (ExchangeStep::KeepAsHint { batch }, _) => self.kept.failed(batch),
+            (ExchangeStep::KeepAsHint { batch }, _) => self.hint_batches.failed(batch),
             (ExchangeStep::Barrier { .. }, _) => {}
         }
         Vec::new()

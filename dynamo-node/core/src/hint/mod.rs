@@ -206,11 +206,13 @@ impl Hints {
     /// Explains why this node cannot finish leaving, if a full owner has refused its hints and no fallback has taken them.
     pub(crate) fn refused_by_full_owner(&self, view: View<'_>) -> Option<(String, Vec<NodeId>)> {
         let state = view.state();
+        if !state.is_leaving(view.members.me) {
+            return None;
+        }
         let has_refused = |(owner, hints): &(&NodeId, &OwnerHints)| {
             hints.may_exist && hints.passes > 0 && view.members.is_disk_full(**owner)
         };
-        let (&owner, _) =
-            self.owners.iter().find(has_refused).filter(|_| state.is_leaving(view.members.me))?;
+        let (&owner, _) = self.owners.iter().find(has_refused)?;
         let name = state.name_of(owner);
         Some((
             format!("it holds hints for {name}, whose disk is full; delete data or enlarge that disk"),

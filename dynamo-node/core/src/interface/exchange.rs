@@ -58,7 +58,7 @@ pub(crate) struct ExchangeRequest {
     /// The partition's placement version. A result from another version does not satisfy the request.
     pub(crate) epoch: u64,
     /// Whether the peer is to keep the missing records as hints, because this node has no space for them.
-    pub(crate) leaves_records: bool,
+    pub(crate) wants_hints: bool,
 }
 
 /// The exchanges with one peer that an administrator requested.

@@ -45,10 +45,12 @@ pub(super) fn progress(
     let mut progress =
         transfers.progress(view, remaining.max((writes.is_deleting_hint || is_draining).into()));
     progress.copies = progress.copies.max(progress.copies_waiting + u32::from(writes.is_deleting_copy));
-    let are_copies_done = progress.copies == 0;
-    let refused = || hints.refused_by_full_owner(view).filter(|_| are_copies_done);
+    let mut held_up = hints.held_up(view, writes.hint_generation);
+    if held_up.is_none() && progress.copies == 0 {
+        held_up = hints.refused_by_full_owner(view);
+    }
     if progress.stalled.is_none()
-        && let Some((reason, owners)) = hints.held_up(view, writes.hint_generation).or_else(refused)
+        && let Some((reason, owners)) = held_up
     {
         progress.stalled = Some(reason);
         progress.stalled_on = owners;

@@ -32,8 +32,6 @@ pub(super) struct Fill {
     unreadable: BTreeMap<NodeId, u64>,
     /// Whether the last exchange met a local row that cannot be read.
     has_unreadable_row: bool,
-    /// Whether it is stalled because the local disk is full.
-    pub(super) lacks_space: bool,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
     pub(super) received: ExchangeProgress,
@@ -62,7 +60,6 @@ impl Fill {
             tried: BTreeMap::new(),
             unreadable: BTreeMap::new(),
             has_unreadable_row: false,
-            lacks_space: false,
             is_whole: false,
             source: None,
             received: ExchangeProgress::default(),
@@ -105,7 +102,6 @@ impl Fill {
     ) -> Option<ExchangeRequest> {
         let state = view.state();
         let now = options.now;
-        self.lacks_space = false;
         if options.is_paused {
             self.set_stage(TransferStage::Paused, now);
             return None;
@@ -164,7 +160,7 @@ impl Fill {
             return None;
         }
         if options.lacks_space {
-            self.lacks_space = true;
+            self.stalled_on.clear();
             self.set_stage(TransferStage::Stalled { reason: space::stall_reason(view) }, now);
             return None;
         }
@@ -173,7 +169,7 @@ impl Fill {
             lacking.iter().copied().filter(|source| self.unreadable.contains_key(source)).collect();
         let epoch = placed.epoch;
         let request =
-            |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch, leaves_records: false };
+            |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch, wants_hints: false };
         if let Some(source) = lacking.iter().copied().find(|&source| is_running(request(source))) {
             self.source = Some(source);
             self.set_stage(stage, now);

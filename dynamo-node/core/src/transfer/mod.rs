@@ -285,7 +285,6 @@ impl Transfers {
         };
         let whole = self.fills.iter().filter(|(_, fill)| fill.is_whole);
         let stalled = self.fills.iter().find_map(|(partition, fill)| match &fill.stage {
-            TransferStage::Stalled { reason } if fill.lacks_space => Some((reason.clone(), Vec::new())),
             TransferStage::Stalled { reason } => {
                 Some((format!("partition {partition}: {reason}"), fill.stalled_on.clone()))
             }
@@ -399,7 +398,7 @@ impl Transfers {
     ) -> Vec<ExchangeRequest> {
         let state = view.state();
         let now = cx.now.monotonic;
-        let leaves_records = self.space.is_lacking(view, now) && state.protocol >= Protocol::numbered(8);
+        let wants_hints = self.space.is_lacking(view, now) && state.protocol >= Protocol::numbered(8);
         let me = cx.me.node;
         self.verifications.retain(|(from, partition), _| {
             let placed = state.placed(*partition);
@@ -409,11 +408,10 @@ impl Transfers {
         let mut waiting = Vec::new();
         for (&(peer, partition), (_, tried)) in &mut self.verifications {
             let epoch = state.placed(partition).epoch;
-            let request =
-                ExchangeRequest { peer, partition, purpose: Purpose::Verify, epoch, leaves_records };
+            let request = ExchangeRequest { peer, partition, purpose: Purpose::Verify, epoch, wants_hints };
             if tried.is_some_and(|tried| now < tried.plus_ms(5 * TICK_MS))
                 || is_running(request)
-                || is_running(ExchangeRequest { leaves_records: !leaves_records, ..request })
+                || is_running(ExchangeRequest { wants_hints: !wants_hints, ..request })
             {
                 *busy.entry(peer).or_default() += 1;
             } else {

@@ -36,5 +36,5 @@ pub(super) fn stall_reason(view: View<'_>) -> String {
         }
         _ => String::new(),
     };
-    format!("its disk is full; delete data or enlarge that disk{alternative}")
+    format!("the disk is full; delete data or enlarge the disk{alternative}")
 }

@@ -64,7 +64,9 @@ fn a_transfer_to_a_full_disk_waits_quietly_and_names_a_way_out() {
     for node in 1..=4 {
         let stalled = fixture.cluster(node).operations[0].stalled.clone().unwrap();
         assert!(
-            stalled.starts_with("node-2: its disk is full") && stalled.contains("op cancel"),
+            stalled.starts_with("node-2: partition")
+                && stalled.contains("the disk is full")
+                && stalled.contains("op cancel"),
             "{stalled}"
         );
     }

@@ -28,7 +28,7 @@ impl Exchange {
 
     /// Requests records. A transfer, and any exchange under a transfer limit, first waits for [`Self::release`].
     pub(super) fn fetch(&mut self, cx: &mut Context<'_>, wanted: Vec<Row>) {
-        if let Some(ExchangeRequest { partition, leaves_records: true, .. }) = self.request {
+        if let Some(ExchangeRequest { partition, wants_hints: true, .. }) = self.request {
             self.stage = ExchangeState::Records { wanted: Vec::new(), unsynced: 0 };
             return self.send_request(cx, |op| AntiEntropyMessage::KeepAsHints {
                 op,

@@ -162,8 +162,8 @@ impl Exchange {
         self.bucket.is_some()
     }
 
-    fn leaves_records(&self) -> bool {
-        self.request.is_some_and(|request| request.leaves_records)
+    fn wants_hints(&self) -> bool {
+        self.request.is_some_and(|request| request.wants_hints)
     }
 
     /// Returns the progress since the last call.
@@ -299,7 +299,7 @@ impl Exchange {
                 // Only its pages have a size that can follow the transfer limit.
                 let is_better = view.members.is_far(self.peer) || self.bytes_per_second > 0;
                 self.streams =
-                    is_bulk || (is_better && !lacks_data && !self.is_partial() && !self.leaves_records());
+                    is_bulk || (is_better && !lacks_data && !self.is_partial() && !self.wants_hints());
                 self.is_peer_intact &= !lacks_data;
                 self.peer_lacks_data = lacks_data && self.needs_intact_peer(cx, view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {

@@ -24,9 +24,9 @@ struct Batch {
 
 /// The requests whose hints are being stored.
 #[derive(Debug, Default)]
-pub(super) struct KeptRecords(BTreeMap<OpId, Batch>);
+pub(super) struct HintBatches(BTreeMap<OpId, Batch>);
 
-impl KeptRecords {
+impl HintBatches {
     /// Stores a hint for each row. The request is ignored unless all are in an old copy.
     pub(super) fn begin(
         &mut self,
