@@ -102,6 +102,7 @@ pub(crate) fn view() -> ClusterView {
         protocol: Protocol::NEWEST,
         stalled_on: Vec::new(),
         dismissed: Vec::new(),
+        recovery: None,
         history: vec![
             change_of_ring(3, Some(OPERATION), 2),
             RingChange { before: Vec::new(), ..change_of_ring(1, None, 24) },

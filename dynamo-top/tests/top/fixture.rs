@@ -170,6 +170,7 @@ pub(crate) fn cluster() -> ClusterView {
         protocol: Protocol::NEWEST,
         stalled_on: Vec::new(),
         dismissed: Vec::new(),
+        recovery: None,
     }
 }
 

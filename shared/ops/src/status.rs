@@ -312,6 +312,7 @@ mod tests {
             protocol: Protocol::NEWEST,
             stalled_on: Vec::new(),
             dismissed: Vec::new(),
+            recovery: None,
             history: Vec::new(),
         }
     }

@@ -68,6 +68,9 @@ pub struct ClusterView {
     /// The joiners that were dismissed while they were down, and have yet to deliver their copies.
     #[serde(with = "InfoSince::<8>")]
     pub dismissed: Vec<NodeId>,
+    /// What to do if the members that are down are lost for good. A running operation has that in its own advice.
+    #[serde(with = "InfoSince::<8>")]
+    pub recovery: Option<String>,
 }
 
 /// A revoked certificate.

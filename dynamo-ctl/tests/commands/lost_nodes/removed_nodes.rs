@@ -60,7 +60,11 @@ fn doctor_prints_the_commands_that_recover_from_lost_nodes() {
             lab.ctl(&["doctor"])
         );
         for command in lab.bash(advice).text().lines() {
-            eventually(&lab, &format!("{command} --yes"));
+            let answer = match command.split(' ').collect::<Vec<_>>()[..] {
+                [_, "node", _, node, ..] => format!("--confirm={node}"),
+                _ => "--yes --wait".to_owned(),
+            };
+            eventually(&lab, &format!("{command} {answer}"));
         }
         lab.await_health();
     };

@@ -8,6 +8,7 @@ use dynamo_types::wire::cluster::{ClusterView, NodeView, PartitionView, RingView
 use dynamo_types::wire::operation::Operation;
 
 use crate::admin::rebalance::Rebalance;
+use crate::admin::recovery::Recovery;
 use crate::context::Context;
 use crate::metadata::{ClusterState, Member, Status};
 use crate::peers::liveness::PeerSnapshot;
@@ -20,6 +21,7 @@ pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) 
     let state = view.state();
     let stalled = rebalance.stalls.describe(view, cx.now);
     let stalled_on = if stalled.is_some() { rebalance.stalls.stalled_on(view, cx.now) } else { Vec::new() };
+    let recovery = if state.transition.is_none() { Recovery::of(view, cx.now) } else { None };
     ClusterView {
         cluster: state.cluster,
         name: state.name.clone(),
@@ -37,6 +39,7 @@ pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) 
         protocol: state.protocol,
         stalled_on,
         dismissed: state.dismissed().collect(),
+        recovery: recovery.as_ref().map(ToString::to_string),
     }
 }
 

@@ -62,6 +62,8 @@ pub struct ClusterSnapshot {
     pub operation_ended_ms: Option<u64>,
     /// The nodes that a stalled operation waits for.
     pub stalled_on: Vec<NodeId>,
+    /// What the cluster advises if the members that are down are lost for good.
+    pub recovery: Option<String>,
     /// Whether transfers are paused.
     pub is_paused: bool,
     /// The certificates whose expiry is known.

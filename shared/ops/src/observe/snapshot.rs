@@ -96,6 +96,7 @@ impl Collector {
             operation: operation.cloned(),
             operation_ended_ms: view.operations.iter().filter_map(|operation| operation.ended_ms).max(),
             stalled_on: view.stalled_on.clone(),
+            recovery: view.recovery.clone(),
             is_paused: view.limits.is_paused,
             certificates,
             authorities: viewpoint.authorities.clone(),

@@ -116,6 +116,10 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
     if expired.is_some() || !up.is_empty() {
         return finding;
     }
+    if is_down && let Some(recovery) = &snapshot.recovery {
+        finding =
+            finding.with_evidence(format!("only if every node that is down is lost for good: {recovery}"));
+    }
     let advice = match last_words {
         _ if !has_majority => {
             "restart it, and check its log and network; too few voters are left for `node replace`, so if it is permanently lost, see `plan commit --without-majority` in dynamo-troubleshooting(7)"

@@ -17,7 +17,6 @@ mod integrity;
 mod links;
 mod load;
 mod logs;
-mod lost_members;
 mod measured_link;
 mod next_start;
 mod nodes;
@@ -48,7 +47,6 @@ use super::{ClusterSnapshot, Diagnosis, causes};
 /// Findings of equal severity keep this order. A rule can read and amend the findings of those before it.
 const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     absence::run_checks,
-    lost_members::run_checks,
     paths::run_checks,
     links::run_checks,
     capacity::run_checks,

@@ -323,7 +323,7 @@ mod tests {
             (Severity::Critical, "node-3 is down for 1m1s, since 11:58:59")
         );
         assert_eq!(down.command, "node show node-3");
-        assert_eq!(down.evidence[..2], ["no answer within 2 s", "reported down by node-1, node-2, node-4"]);
+        assert_eq!(down.evidence, ["no answer within 2 s", "reported down by node-1, node-2, node-4"]);
     }
 
     #[test]
