@@ -34,6 +34,9 @@ const ENTRY_BYTES: usize = 256;
 const STORED_BYTES_MAX: usize = 1 << 20;
 const PERIOD: Duration = Duration::from_hours(1);
 
+/// Without a majority, creating the scripts' bucket fails only after seconds. No script waits for that again for this long.
+const CREATE_BACKOFF: Duration = Duration::from_mins(1);
+
 /// The command that submitted a script.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Origin {
@@ -61,6 +64,8 @@ pub(in crate::gateway) struct Scripts {
     pub(super) workers: Workers,
     cache: Mutex<Cache>,
     stored: Mutex<Stored>,
+    /// When their bucket last could not be created.
+    create_failed_at: Mutex<Option<Instant>>,
 }
 
 impl fmt::Debug for Scripts {
@@ -75,6 +80,7 @@ impl Scripts {
             queues: Queues::default(),
             cache: Mutex::default(),
             stored: Mutex::new(Stored { since: Instant::now(), bytes: HashMap::new() }),
+            create_failed_at: Mutex::default(),
             workers: Workers::new(),
         }
     }
@@ -195,6 +201,9 @@ async fn share(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin)
         return Ok(());
     }
     let store = database.script_store();
+    if !ensure_bucket(&store).await? {
+        return Ok(());
+    }
     let key = parse_key(slice::from_ref(sha))?;
     let mut is_stored = false;
     if let Ok(Some(entry)) = store.peek(&key).await {
@@ -205,6 +214,19 @@ async fn share(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin)
     // Loading again renews the TTL for free. EVAL would shorten it.
     let writes = if is_stored { origin == Origin::Load } else { admit(source.len() + ENTRY_BYTES) };
     if writes { store.set(&key, source.clone(), origin.expiry()).await } else { Ok(()) }
+}
+
+/// Creates the scripts' bucket if necessary, and returns whether it exists.
+async fn ensure_bucket(store: &Database) -> Result<bool, Error> {
+    let failed_at = || store.backend.scripts.create_failed_at.lock().unwrap_or_else(PoisonError::into_inner);
+    if failed_at().is_some_and(|at| at.elapsed() < CREATE_BACKOFF) {
+        return Ok(store.existing_bucket().await?.is_some());
+    }
+    let exists = store.bucket_to_write().await.is_ok();
+    if !exists {
+        *failed_at() = Some(Instant::now());
+    }
+    Ok(exists)
 }
 
 fn is_unrestricted(database: &Database) -> Result<bool, Error> {

@@ -65,8 +65,6 @@ with ThreadPoolExecutor() as pool:
     for key in range(3):
         same(sum(pool.map(lambda site, key=key: patiently(lambda: site.setnx(key, 1)), [a, b])), 1)
 
-# The first script creates the bucket of scripts, which neither site can do alone.
-a.script_load("return 1")
 batch = a.pipeline(False).sadd("cart", "milk", "eggs").hset("user", "name", "Ada").incr("window").set("session", "ada").set("left", "bob")
 keys = ["cart", "user", "window", "session", "left"]
 for key in keys:
