@@ -292,6 +292,13 @@ fn lines(head: &HealthHead, scope: &str) -> Vec<String> {
         of(head.writable),
         of(head.whole)
     ));
+    if head.uncompared.len() > head.n.saturating_sub(head.r.into()) {
+        let nodes: Vec<&String> = head.uncompared.keys().collect();
+        lines.push(format!(
+            "! reads of absent keys can fail until these catch up: {}",
+            join_truncated(&nodes, 6)
+        ));
+    }
     if !head.backlog.is_empty() {
         let nodes: Vec<&String> = head.backlog.keys().collect();
         let hints = count(head.backlog.values().sum(), "write");
@@ -409,6 +416,17 @@ mod tests {
         let (mut output, out, _) = captured(Some(Format::Wide), false);
         output.document(&document).unwrap();
         (document.head.exit(), out.text())
+    }
+
+    #[test]
+    fn too_many_nodes_that_are_behind_fail_reads_of_absent_keys() {
+        let mut scenario = scenario(&[], &[]);
+        let warns = |scenario: &Scenario| {
+            document(scenario, &scenario.partitions()).lines.iter().any(|line| line.contains("absent keys"))
+        };
+        assert!(!warns(&scenario));
+        scenario.nodes[1].uncompared = 1;
+        assert!(warns(&scenario));
     }
 
     #[test]
