@@ -1,6 +1,6 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Ring changes":
 //!
-//! > Nodes that are joining, leaving or without partitions do not count towards the two that a write needs.
+//! > Nodes that are leaving do not count towards the two that a write needs.
 
 use dynamo_core::metadata::Status;
 
@@ -21,7 +21,17 @@ pub(crate) fn staying(world: &World, gone: &[usize]) -> Vec<usize> {
 pub(crate) fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
     let state = world.current_state();
     let mut left: Vec<_> = staying(world, gone).into_iter().map(|at| world.machine(at).me.node).collect();
-    // Fallbacks are found along the ring, and a new owner does not coordinate (X1).
+    let is_cancelled = state.transition.as_ref().is_some_and(|transition| transition.is_cancelled);
+    let is_joiner = |&at: &usize| {
+        !is_cancelled
+            && state
+                .members
+                .get(&world.machine(at).me.node)
+                .is_some_and(|member| member.status == Status::Joining)
+    };
+    let joiners = world.members_in(0).into_iter().filter(|at| !gone.contains(at)).filter(is_joiner);
+    let writers = left.len() + joiners.count();
+    // Coordinators are found along the ring, and a new owner does not coordinate (X1).
     left.retain(|node| state.ring.lists().iter().any(|list| list.contains(node)));
     let has_coordinators =
         state.partitions.iter().map(|partition| state.placed(partition)).all(|placed| {
@@ -33,5 +43,5 @@ pub(crate) fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
             .lists()
             .map(|list| quorum_of(state, list).w())
             .chain(of_buckets)
-            .all(|w| usize::from(w) <= left.len())
+            .all(|w| usize::from(w) <= writers)
 }
