@@ -61,6 +61,11 @@ impl<'a> View<'a> {
         self.state().members.keys().copied().filter(move |&node| !members.is_remote(node))
     }
 
+    /// Whether a row's quorums include an owner that is far and in another zone.
+    pub(crate) fn has_distant_owner(&self, row: &Row) -> bool {
+        self.local_readers_of(row).iter().any(|&owner| self.is_at_other_site(owner))
+    }
+
     /// Whether nodes of this site have coordinated all of a record's siblings.
     pub(crate) fn is_from_own_site(&self, record: &Record) -> bool {
         let is_local = |dot: &Dot| self.local_members().any(|node| Actor::tag_of(node) == dot.actor.tag());

@@ -62,6 +62,9 @@ impl Coordinate<'_> {
             Some((read, _)) => joined(held, read),
             None => held.unwrap_or_default(),
         };
+        if batch.needs_reread(&record) {
+            return Ok((WriteResult { needs_reread: true, ..WriteResult::default() }, Vec::new()));
+        }
         let mut minter = self.minter(minters);
         let Applied { results, minted, losses } = batch.apply(&mut record, &mut minter, self.fresh);
         minters.insert(self.partition, minter);

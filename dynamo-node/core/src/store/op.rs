@@ -214,6 +214,8 @@ pub struct WriteResult {
     pub outranked_by: Option<Stamp>,
     /// The results of an [`OpKind::Update`].
     pub updated: Vec<Result<Updated, Failure>>,
+    /// Whether an [`OpKind::Update`] did nothing, because a put arrived after its read.
+    pub needs_reread: bool,
 }
 
 impl WriteResult {

@@ -391,6 +391,36 @@ fn a_put_that_is_resent_after_an_update_has_seen_it_is_not_applied_again() {
 }
 
 #[test]
+fn a_put_that_arrives_while_an_update_reads_is_not_applied_again() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let mut request = stamped_put(&fixture, "100");
+    fixture.is_lost = |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_));
+    fixture.send(a, request.clone()).unwrap_err();
+    let hint = fixture.object(a, KEY).unwrap();
+    fixture.stop(a);
+    fixture.is_lost = |_| false;
+    fixture.run_for(5_000);
+    let replace = Operation::Set {
+        value: "other".into(),
+        expiry: None,
+        condition: SetCondition::Present,
+        returns_old: false,
+    };
+    assert_eq!(exact(&mut fixture, b, replace), Ok(Output::Flag(false)));
+
+    fixture.delay_links(&[[b, c]], 4);
+    let call = begin(&mut fixture, b, KEY, INCR);
+    fixture.insert_record(b, KEY, &hint);
+    assert_eq!(updated(time(&mut fixture, call).1).unwrap().results, [Ok(Output::Integer(101))]);
+    fixture.delay_links(&[], 0);
+
+    request.options.is_resent = true;
+    let answer = fixture.send(b, request);
+    assert!(matches!(answer, Ok(Answer::Written(_))), "{answer:?}");
+    assert_eq!(exact(&mut fixture, b, INCR), Ok(Output::Integer(102)));
+}
+
+#[test]
 fn a_put_that_an_update_has_only_reported_gets_no_second_round() {
     let (mut fixture, [a, b, ..]) = cluster();
     let mut request = stamped_put(&fixture, "text");

@@ -25,7 +25,7 @@ pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, reque
     let put = put_of(&request.verb).filter(|put| view.state().is_ordered(put.bucket))?;
     let row = Row::new(put.bucket, put.key.clone());
     let is_exempt = matches!(request.options.stamping, Stamping::Backdated(_))
-        || view.local_readers_of(&row).iter().any(|&owner| view.is_at_other_site(owner))
+        || view.has_distant_owner(&row)
         || flaw!(cx.config, puts_skip_queue);
     (!is_exempt && !put_gives_up_order(cx, view, &row, request)).then_some(row)
 }

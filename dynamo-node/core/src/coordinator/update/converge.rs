@@ -153,6 +153,7 @@ impl Converge {
             }
             // A tombstone collection came between the read and the write, so nothing was applied.
             Event::StoreFailed(StoreFailure::Outdated { .. }) if !self.is_applied => self.read(cx, view),
+            Event::Applied(Outcome::Row(WriteResult { needs_reread: true, .. })) => self.read(cx, view),
             _ if is_starting => self.read(cx, view),
             event => self.advance(cx, view, op, event, acknowledgements),
         };
@@ -325,13 +326,16 @@ impl Converge {
             .filter_map(|(at, waiter)| Some((at, waiter.late(cx, cx.cluster_time)?)));
         // An update that has given up the order can still reach a majority, and then it counts as part of the order.
         let is_ordered = view.state().has_epochs() && view.state().is_ordered(self.row.bucket());
+        let is_in_order = (self.fence.is_some() || (is_ordered && self.has_read_majority))
+            && read_failure.is_none()
+            && read.as_ref().is_none_or(|(record, _)| view.is_from_own_site(record));
         let batch = UpdateBatch {
             updates,
             arrived: arrivals.max().unwrap_or(cx.cluster_time),
             late: late.collect(),
-            confirms_put: (self.fence.is_some() || (is_ordered && self.has_read_majority))
-                && read_failure.is_none()
-                && read.as_ref().is_some_and(|(record, _)| view.is_from_own_site(record)),
+            confirms_put: is_in_order && read.is_some(),
+            // Puts that take no turns could keep an update reading.
+            rereads_after_put: is_in_order && !view.has_distant_owner(&self.row),
             takeover: first.takeover(cx),
             read,
             read_failure,

@@ -33,6 +33,8 @@ pub struct UpdateBatch {
     pub late: Vec<(usize, Late)>,
     /// Whether the read was fenced, reached its quorum, and found no other site's put (rule P19).
     pub confirms_put: bool,
+    /// Whether the read has to be repeated if a put has arrived since. The updates could not confirm that put.
+    pub rereads_after_put: bool,
     /// When their coordinator took the key from one that had failed.
     pub takeover: Option<Timestamp>,
     /// `None`: no replica that responded has the key.
@@ -90,6 +92,7 @@ impl UpdateBatch {
             arrived: Timestamp(environment.now_ms),
             late: Vec::new(),
             confirms_put: false,
+            rereads_after_put: false,
             takeover: None,
             read: None,
             read_failure: None,
@@ -99,6 +102,11 @@ impl UpdateBatch {
             #[cfg(feature = "flaws")]
             flaws: crate::flaws::Flaws::default(),
         }
+    }
+
+    /// Whether the updates must not run on a record before it is read again.
+    pub(crate) fn needs_reread(&self, record: &Record) -> bool {
+        self.rereads_after_put && self.has_unread_put(record)
     }
 
     /// Runs the updates on a record that already includes what was read.
