@@ -151,7 +151,7 @@ fn is_watchable(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
     view.state().has_epochs()
         && node != cx.me.node
         && !view.members.is_far(node)
-        && !view.members.liveness.is_expected(cx, node)
+        && !view.members.may_be_connecting(cx, node)
 }
 
 fn probe(cx: &mut Context<'_>, node: NodeId, row: &Row) {

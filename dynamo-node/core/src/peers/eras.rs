@@ -35,6 +35,11 @@ impl Eras {
         era <= self.stored
     }
 
+    /// When this node learnt of the last restart in the cluster.
+    pub(super) fn began(&self) -> Option<Instant> {
+        self.submitted.map(|(_, at)| at)
+    }
+
     pub(super) fn highest(&self) -> u32 {
         self.highest
     }

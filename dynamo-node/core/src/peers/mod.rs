@@ -188,6 +188,16 @@ impl Members {
         self.responses.is_outlier(node) && 2 * slow.count() <= owners.len()
     }
 
+    /// Whether a peer may be running, and about to connect. One of the two nodes has just started, or may have.
+    pub(crate) fn may_be_connecting(&self, cx: &Context<'_>, node: NodeId) -> bool {
+        let now = cx.now.monotonic;
+        let may_have_begun_era = self.eras.began().is_some_and(|began| {
+            let age_ms = now.since_ms(began);
+            age_ms < cx.config.suspect_after_ms && self.liveness.silence_ms(node, now) > age_ms
+        });
+        self.liveness.is_expected(cx, node) || (may_have_begun_era && !self.is_up(node))
+    }
+
     /// Orders the candidates for coordinating a key, the best first.
     pub(crate) fn coordinator_rank(&self, node: NodeId, owners: &[NodeId]) -> [bool; 6] {
         [

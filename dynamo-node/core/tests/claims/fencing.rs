@@ -320,6 +320,26 @@ fn a_restarted_owner_does_not_fence_its_substitute_before_they_connect() {
 }
 
 #[test]
+fn a_restarted_owner_is_not_fenced_by_one_that_it_has_yet_to_connect_to() {
+    let (mut fixture, [a, b, ..]) = cluster();
+    fixture.stop(a);
+    fixture.run_for(6_000);
+    fixture.split(a, b);
+    fixture.start(a);
+    assert_eq!(exact(&mut fixture, a, INCR), Ok(Output::Integer(1)));
+    fixture.run_for_precisely(100);
+    fixture.is_lost = |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_));
+    let first = begin(&mut fixture, a, KEY, INCR);
+    fixture.is_lost = |_| false;
+    let second = begin(&mut fixture, b, KEY, INCR);
+    fixture.run_for_precisely(100);
+    fixture.heal();
+    for (call, expected) in [(first, 2), (second, 3)] {
+        assert_eq!(updated(time(&mut fixture, call).1).unwrap().results, [Ok(Output::Integer(expected))]);
+    }
+}
+
+#[test]
 fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
     for (policy, is_linearizable) in [(ConflictPolicy::Lww, false), (ConflictPolicy::Siblings, true)] {
         let mut fixture = with_bucket(policy, is_linearizable);

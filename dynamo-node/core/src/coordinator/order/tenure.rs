@@ -314,7 +314,8 @@ impl Tenure {
             let is_misjudged = view.state().has_epochs()
                 && view.members.is_not_down(node)
                 && !has_majority(cx, view, self.partition);
-            is_misjudged || is_active(cx, view, self.partition, node)
+            let is_connecting = view.state().has_epochs() && view.members.may_be_connecting(cx, node);
+            is_misjudged || is_connecting || is_active(cx, view, self.partition, node)
         })
     }
 
