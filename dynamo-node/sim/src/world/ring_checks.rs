@@ -443,10 +443,17 @@ impl World {
                     || self.has_lost_since(position, row, moved_us)
                     || self.is_truncated(row)
             };
+            let has = |owner: NodeId, row, record| {
+                self.position_of(owner).is_some_and(|at| self.has_synced(at, row, record))
+                    || self.has_fallback_synced(owner, row, record)
+            };
+            // Under newer metadata, the owner may already have passed its copy on.
+            let successors = self.current_state().placed(partition).readers();
+            let has_moved_on = !successors.contains(&owner.me.node);
             let lacking = rows.iter().find(|(row, record)| {
                 !is_excused(row)
-                    && !self.has_synced(at, row, record)
-                    && !self.has_fallback_synced(owner.me.node, row, record)
+                    && !has(owner.me.node, row, record)
+                    && !(has_moved_on && successors.iter().all(|&node| has(node, row, record)))
                     && !self.registry.is_purged(row, record)
             });
             if let Some((row, _)) = lacking {
