@@ -1,9 +1,11 @@
 //! A delayed write never undoes a later one (rule P22).
 
 use dynamo_core::gateway::{Next, Retries};
+use dynamo_core::interface::message::Body;
 use dynamo_types::error::Failure;
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
+use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
 use dynamo_types::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition, Version};
@@ -321,4 +323,29 @@ fn an_addition_that_waited_through_a_cut_does_not_undo_a_removal_in_a_linearizab
     fixture.run_for(1_500);
     write(&mut fixture, a, &sadd("y"));
     assert!(matches!(complete(&mut fixture, a, received), Err(Failure::Overtaken { .. })));
+}
+
+#[test]
+fn an_increment_whose_round_was_interrupted_does_not_undo_a_delete_in_a_converted_bucket() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let convert = Command::ConfigureBucket {
+        name: "b".parse().unwrap(),
+        expects: BucketExpects::Present,
+        patch: patch!(linearizable: Some(true)).into(),
+    };
+    fixture.admin(a, convert).unwrap();
+    fixture.run_for(2_000);
+    write(&mut fixture, a, &INCR);
+    fixture.split(a, b);
+    fixture.run_for(1_500);
+    fixture.is_lost = |body| matches!(body, Body::AskVote(_));
+    let increment = Verb::Update(update(&fixture, vec![Operation::Increment(1)]));
+    let call = fixture.begin(TIMEOUT_MS, a, None, increment);
+    fixture.run_for(600);
+    fixture.is_lost = |_| false;
+    fixture.lose(a, c);
+    write(&mut fixture, b, &DEL);
+    fixture.heal();
+    let result = fixture.await_reply(call);
+    assert!(matches!(result, Err(Failure::Overtaken { .. })), "{result:?}");
 }

@@ -248,6 +248,8 @@ impl<'a> Draft<'a> {
         late.has_no_removals |= self.is_own
             && self.view.state().is_linearizable(self.row.bucket())
             && !self.view.members.schedule.was_impaired_since(cx, waiter.arrival().instant());
+        // Without a fence, another proposer can come between two rounds of one request.
+        late.has_no_removals &= self.is_own || waiter.mandate.fence.is_some();
         Some(late)
     }
 
