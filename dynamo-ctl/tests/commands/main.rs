@@ -21,6 +21,7 @@ mod environment;
 mod examples;
 mod fake_hosts;
 mod first_cluster;
+mod full_cluster;
 mod import_sources;
 mod listing;
 mod lost_nodes;

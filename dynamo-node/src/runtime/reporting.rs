@@ -120,6 +120,7 @@ impl Runtime {
         self.server.usage.observe(&status);
         self.peers.measure(&status.peers);
         let pending_ms = self.node.oldest_store_request().map_or(0, |since| now.monotonic.since_ms(since));
+        self.monitor.machine.disk_free_bytes_min = self.store.disk_free_bytes_min();
         self.monitor.observe(now, &status, self.store.syncs(), pending_ms);
         self.broadcast_machine();
         self.add_measurements(&mut status);

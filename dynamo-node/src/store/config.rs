@@ -21,7 +21,7 @@ pub struct StoreConfig {
     pub hint_bytes_max: u64,
     /// The low-water mark: writes are refused while the disk has fewer free bytes.
     ///
-    /// Default 1 GiB: enough for the journals and one large compaction. If the disk fills up completely, the
+    /// Default 1 GiB. The node raises it if that leaves too little room for a compaction. If the disk fills up completely, the
     /// node exits.
     pub disk_free_bytes_min: u64,
     /// The longest that a buffered write stays unsynced, in milliseconds.

@@ -183,9 +183,9 @@ impl Store {
         self.state.engine.throttle.grant(percent);
     }
 
-    /// The free space below which writes are refused: the low-water mark, or more while a compaction does not fit.
+    /// The low-water mark in effect, which leaves room for a compaction.
     pub fn disk_free_bytes_min(&self) -> u64 {
-        self.state.config.disk_free_bytes_min.max(self.state.blocked_compaction_bytes())
+        self.state.counters.disk_free_bytes_min.load(Relaxed)
     }
 
     /// How many rows, blocks and files could not be read during or since the start.

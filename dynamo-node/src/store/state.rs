@@ -147,7 +147,7 @@ impl StoreState {
 
     /// Why writes are refused, if the disk is too full or compaction keeps failing.
     pub(super) fn disk_refusal(&self) -> Option<String> {
-        let mark = self.config.disk_free_bytes_min;
+        let mark = self.counters.disk_free_bytes_min.load(Relaxed);
         let why = if self.counters.is_disk_full.load(Relaxed) {
             format!("below the low-water mark of {mark}")
         } else if self.scheduler.is_out_of_space() {

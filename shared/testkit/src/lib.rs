@@ -37,6 +37,7 @@ mod optional_tools;
 pub mod output;
 mod process;
 pub mod relay;
+pub mod small_disk;
 pub mod transcript;
 pub mod values;
 pub mod wait;

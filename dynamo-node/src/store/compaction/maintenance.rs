@@ -233,11 +233,13 @@ impl StoreState {
         failing.track("read the free disk space", &free);
         if let Ok(free) = free {
             self.counters.disk_free_bytes.store(free, Relaxed);
-            let balanced =
-                Reserve::of(&self.dir).balance(free, self.needed_bytes(), self.config.disk_free_bytes_min);
+            let mark = self.low_water_mark();
+            self.counters.disk_free_bytes_min.store(mark, Relaxed);
+            let needs = [self.needed_bytes(), self.blocked_reclaim_bytes()];
+            let balanced = Reserve::of(&self.dir).balance(free, &needs, mark);
             failing.track("resize the disk space reserve", &balanced);
             failing.track("create many more files", &check_inodes(&self.dir));
-            let is_full = free < self.config.disk_free_bytes_min;
+            let is_full = free < mark;
             if self.counters.is_disk_full.swap(is_full, Relaxed) != is_full {
                 tracing::warn!(
                     name: HAS_FINDING,

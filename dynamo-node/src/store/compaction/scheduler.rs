@@ -269,12 +269,24 @@ impl StoreState {
         (!is_short).then_some(claim)
     }
 
-    /// The free space that a compaction needs, if its lack of that blocks flushes. Otherwise zero.
-    pub(crate) fn blocked_compaction_bytes(&self) -> u64 {
-        if !self.scheduler.is_out_of_space() {
-            return 0;
-        }
-        self.scheduler.wanted_bytes.load(Relaxed).saturating_add(self.needed_bytes())
+    /// The free space below which writes are refused. It leaves room for a compaction, without which no space could be
+    /// freed again.
+    pub(crate) fn low_water_mark(&self) -> u64 {
+        let scheduler = &self.scheduler;
+        let blocked_bytes =
+            if scheduler.is_out_of_space() { scheduler.wanted_bytes.load(Relaxed) } else { 0 };
+        let largest_bytes = self.engine.largest_compaction_bytes().max(blocked_bytes);
+        // A running compaction is using its share already, and will free as much.
+        let room_bytes = largest_bytes.saturating_sub(scheduler.claimed_bytes.load(Relaxed));
+        self.config.disk_free_bytes_min.max(room_bytes + self.needed_bytes())
+    }
+
+    /// The free space for a compaction that has lacked it, if deleted rows are waiting for one. Otherwise zero.
+    pub(crate) fn blocked_reclaim_bytes(&self) -> u64 {
+        let wanted_bytes = self.scheduler.wanted_bytes.load(Relaxed);
+        let has_deleted_rows =
+            || self.counters.removed_bytes.load(Relaxed) > 0 || self.engine.tombstones() > 0;
+        if wanted_bytes > 0 && has_deleted_rows() { wanted_bytes + self.needed_bytes() } else { 0 }
     }
 
     /// The free space needed for flushes and the node's metadata.

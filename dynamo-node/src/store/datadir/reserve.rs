@@ -41,20 +41,16 @@ impl Reserve {
     }
 
     /// Allocates the reserve when space is plentiful, and releases a piece when the disk is nearly full, or
-    /// if that helps to reach the `needed_bytes` without which deletes are refused.
-    pub(crate) fn balance(
-        &self,
-        free_bytes: u64,
-        needed_bytes: u64,
-        wanted_free_bytes: u64,
-    ) -> io::Result<()> {
+    /// if that helps to reach one of the `needs`: the free bytes for deletes, and for the compaction of deleted rows.
+    pub(crate) fn balance(&self, free_bytes: u64, needs: &[u64], wanted_free_bytes: u64) -> io::Result<()> {
         let held = match self.path.metadata() {
             Ok(file) => file.len(),
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             Err(error) => return Err(error),
         };
-        let enables_deletes = free_bytes < needed_bytes && free_bytes.saturating_add(held) >= needed_bytes;
-        if (free_bytes < FREE_BYTES_MIN || enables_deletes) && held > 0 {
+        let meets_need =
+            needs.iter().any(|&bytes| free_bytes < bytes && free_bytes.saturating_add(held) >= bytes);
+        if (free_bytes < FREE_BYTES_MIN || meets_need) && held > 0 {
             tracing::warn!(
                 free_bytes,
                 left_bytes = held.saturating_sub(PIECE_BYTES),
@@ -62,7 +58,9 @@ impl Reserve {
             );
             return File::options().write(true).open(&self.path)?.set_len(held.saturating_sub(PIECE_BYTES));
         }
-        if held < BYTES && free_bytes >= wanted_free_bytes.max(needed_bytes).saturating_add(2 * BYTES) {
+        if held < BYTES
+            && free_bytes >= needs.iter().copied().fold(wanted_free_bytes, u64::max).saturating_add(2 * BYTES)
+        {
             let file =
                 OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&self.path)?;
             match fallocate(&file, FallocateFlags::empty(), 0, BYTES) {
@@ -102,11 +100,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let reserve = Reserve::of(dir.path());
         let released = || BYTES - dir.path().join("RESERVE").metadata().unwrap().len();
-        reserve.balance(3 * BYTES, 0, BYTES).unwrap();
-        reserve.balance(FREE_BYTES_MIN, 2 * BYTES, BYTES).unwrap();
+        reserve.balance(3 * BYTES, &[0], BYTES).unwrap();
+        reserve.balance(FREE_BYTES_MIN, &[2 * BYTES], BYTES).unwrap();
         assert_eq!(released(), 0, "all of it would not be enough");
         for _ in 0..4 {
-            reserve.balance(released().saturating_sub(4096), PIECE_BYTES, BYTES).unwrap();
+            reserve.balance(released().saturating_sub(4096), &[PIECE_BYTES], BYTES).unwrap();
         }
         assert_eq!(released(), 2 * PIECE_BYTES);
     }
@@ -116,18 +114,18 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let reserve = Reserve::of(dir.path());
         let held = || dir.path().join("RESERVE").metadata().map_or(0, |file| file.blocks() * 512);
-        reserve.balance(BYTES, 0, 0).unwrap();
+        reserve.balance(BYTES, &[0], 0).unwrap();
         assert_eq!(held(), 0, "there is not enough to take any");
-        reserve.balance(3 * BYTES, 0, BYTES).unwrap();
+        reserve.balance(3 * BYTES, &[0], BYTES).unwrap();
         assert!(held() >= BYTES, "{}", held());
-        reserve.balance(FREE_BYTES_MIN, 0, BYTES).unwrap();
+        reserve.balance(FREE_BYTES_MIN, &[0], BYTES).unwrap();
         assert!(held() >= BYTES);
         for pieces in (0..BYTES / PIECE_BYTES).rev() {
-            reserve.balance(0, 0, BYTES).unwrap();
+            reserve.balance(0, &[0], BYTES).unwrap();
             assert!(held().abs_diff(pieces * PIECE_BYTES) < MIB, "{} instead of {pieces} pieces", held());
         }
-        reserve.balance(0, 0, BYTES).unwrap();
-        reserve.balance(3 * BYTES, 0, BYTES).unwrap();
+        reserve.balance(0, &[0], BYTES).unwrap();
+        reserve.balance(3 * BYTES, &[0], BYTES).unwrap();
         reserve.release_for_start(BYTES).unwrap();
         assert!(held() >= BYTES);
         reserve.release_for_start(BYTES - 1).unwrap();

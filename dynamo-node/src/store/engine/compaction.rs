@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use super::strategy::{TABLE_BYTES, level0_limit, strategy};
+use super::strategy::{TABLE_BYTES, largest_compaction_bytes, level0_limit, strategy};
 use super::writeback::TableFiles;
 use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
@@ -69,6 +69,12 @@ impl Engine {
     /// The number of tables in level 0 that starts a compaction at this threshold.
     pub(crate) fn level0_limit(&self, space: Space, threshold: u8) -> usize {
         level0_limit(self.tree(space), space, threshold).into()
+    }
+
+    /// The space that a compaction of any keyspace may need, once the memtables are flushed.
+    pub(crate) fn largest_compaction_bytes(&self) -> u64 {
+        let largest = Space::ALL.map(|space| largest_compaction_bytes(self.tree(space)));
+        largest.into_iter().max().unwrap_or(0) + self.memtable_bytes()
     }
 
     /// The next compaction at this threshold. A trivial move has an empty plan.

@@ -23,6 +23,14 @@ fn table_bytes(store_bytes: u64) -> u64 {
     (store_bytes / TABLES_MAX).next_power_of_two().clamp(TABLE_BYTES, TABLE_BYTES_MAX)
 }
 
+/// About the most that one compaction of a tree rewrites: level 0 with level 1, or a table with those that it overlaps.
+pub(super) fn largest_compaction_bytes(tree: &AnyTree) -> u64 {
+    let all_bytes = tree.disk_space();
+    let table_bytes = table_bytes(all_bytes);
+    let first_levels_bytes = tree.current_version().l0().size() + u64::from(LEVEL0_TABLES + 1) * table_bytes;
+    first_levels_bytes.max(12 * table_bytes).min(all_bytes)
+}
+
 /// The table size of the engine's own workers. Their levels are then never smaller than the store's.
 pub(super) const WORKERS_TABLE_BYTES: u64 = TABLE_BYTES_MAX;
 

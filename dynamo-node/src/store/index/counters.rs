@@ -22,7 +22,9 @@ pub(crate) struct Counters {
     pub(crate) disk_used_bytes: AtomicU64,
     /// The free space on the store's disk.
     pub(crate) disk_free_bytes: AtomicU64,
-    /// Whether that is below the low-water mark.
+    /// The low-water mark.
+    pub(crate) disk_free_bytes_min: AtomicU64,
+    /// Whether the free space is below it.
     pub(crate) is_disk_full: AtomicBool,
     /// Level 0 tables and sealed memtables. Counting them takes a lock that the engine holds across syncs.
     pub(crate) compaction_backlog: AtomicU64,

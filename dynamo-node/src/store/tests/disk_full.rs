@@ -2,10 +2,10 @@
 
 use std::fs::{self, File};
 use std::path::Path;
-use std::process::Command;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::store::{OpKind, RowOp, StoreOp};
+use dynamo_testkit::small_disk::{in_mount_namespace, mount_tmpfs, unmount};
 use dynamo_types::level::Durability;
 use rustix::fs::{FallocateFlags, fallocate};
 
@@ -18,31 +18,14 @@ use crate::store::format::layout::Space;
 
 const MIB: u64 = 1024 * 1024;
 
-/// Passes the mount point to the child process.
-const VARIABLE: &str = "DYNAMO_TEST_SMALL_DISK";
-
-/// Runs a test in a child process with a private tmpfs of `mib` MiB.
-fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
-    if let Some(dir) = std::env::var_os(VARIABLE) {
-        return run(Path::new(&dir));
-    }
-    let dir = tempfile::tempdir().unwrap();
-    let mount = format!("mount -t tmpfs -o size={mib}m tmpfs \"${VARIABLE}\"");
-    let within = |script: &str| {
-        let mut command = Command::new("unshare");
-        command.args(["--map-root-user", "--mount", "sh", "-c", script]).env(VARIABLE, dir.path());
-        command
-    };
-    let probe = within(&mount).output();
-    assert!(
-        probe.as_ref().is_ok_and(|probe| probe.status.success()),
-        "cannot mount a tmpfs in a user namespace: {probe:?}"
-    );
-    let (_, module) = module_path!().split_once("::").unwrap();
-    let script = format!("{mount} && exec \"$0\" --ignored --exact {module}::{test}");
-    let ended = within(&script).arg(std::env::current_exe().unwrap()).output().unwrap();
-    let output = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
-    assert!(ended.status.success() && output.contains(" 1 passed"), "{output}");
+/// Runs a test on a private tmpfs of `mib` MiB.
+fn on_a_small_disk(mib: u32, run: impl FnOnce(&Path)) {
+    in_mount_namespace(|| {
+        let dir = tempfile::tempdir().unwrap();
+        mount_tmpfs(dir.path(), mib);
+        run(dir.path());
+        unmount(dir.path());
+    });
 }
 
 /// Fills the disk except for `left_bytes`, once no flush or compaction is running or due. One that had
@@ -89,8 +72,7 @@ fn drop_all(fixture: &mut Fixture, keys: std::ops::Range<u32>) {
 #[test]
 #[ignore = "needs user namespaces"]
 fn reclaiming_space_never_fills_the_disk() {
-    let name = "reclaiming_space_never_fills_the_disk";
-    on_a_small_disk(name, 384, |disk| {
+    on_a_small_disk(384, |disk| {
         let dir = disk.join("data");
         fs::create_dir(&dir).unwrap();
         let mut fixture = open(&dir, config()).unwrap();
@@ -115,8 +97,7 @@ fn reclaiming_space_never_fills_the_disk() {
 #[test]
 #[ignore = "needs user namespaces"]
 fn the_output_of_a_failed_compaction_is_deleted() {
-    let name = "the_output_of_a_failed_compaction_is_deleted";
-    on_a_small_disk(name, 352, |disk| {
+    on_a_small_disk(352, |disk| {
         let dir = disk.join("data");
         fs::create_dir(&dir).unwrap();
         let mut fixture = open(&dir, config()).unwrap();

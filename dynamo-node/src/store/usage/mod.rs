@@ -60,7 +60,8 @@ impl UsageReader {
     ) -> Option<(Vec<(PartitionId, u64)>, u64)> {
         self.run(move |state| {
             let free = state.counters.disk_free_bytes.load(Relaxed);
-            (state.partition_sizes(partitions, &held), free.saturating_sub(state.config.disk_free_bytes_min))
+            let mark = state.counters.disk_free_bytes_min.load(Relaxed);
+            (state.partition_sizes(partitions, &held), free.saturating_sub(mark))
         })
         .await
     }
