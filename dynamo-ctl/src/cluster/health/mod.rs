@@ -69,7 +69,9 @@ pub(crate) fn partition_health(
     quorums: Quorums,
     demand: Demand,
 ) -> Vec<PartitionHealth> {
-    let members: Vec<NodeId> = nodes.iter().map(|node| node.view.node).collect();
+    // A leaving node accepts no hints.
+    let fallbacks = nodes.iter().filter(|node| node.view.status != Status::Leaving);
+    let members: Vec<NodeId> = fallbacks.map(|node| node.view.node).collect();
     let known = |node: NodeId| nodes.iter().find(|known| known.view.node == node);
     let presence = |node: NodeId| known(node).map_or(Presence::Down, |known| known.presence);
     let lacks = |node: NodeId, partition: PartitionId| {

@@ -390,7 +390,9 @@ impl ClusterSnapshot {
         presences: &BTreeMap<NodeId, Presence>,
         demand: Demand,
     ) -> Vec<PartitionHealth> {
-        let members: Vec<NodeId> = presences.keys().copied().collect();
+        // A leaving node accepts no hints.
+        let fallbacks = self.nodes.iter().filter(|node| node.status != Status::Leaving);
+        let members: Vec<NodeId> = fallbacks.map(|node| node.node).collect();
         let presence = |node| presences.get(&node).copied().unwrap_or(Presence::Down);
         let lacking: BTreeSet<(NodeId, PartitionId)> = self.lacking().collect();
         let lacks = |node, partition| lacking.contains(&(node, partition));

@@ -161,12 +161,14 @@ fn evaluate(
     let takes_writes = |node: &NodeId| presence(*node) == Presence::Up;
     let of = |(index, partition): (usize, &PartitionView)| {
         let id = PartitionId(u32::try_from(index).unwrap_or(u32::MAX));
-        let is_holder = |node: &NodeId| {
-            partition.owners.contains(node) || partition.next.iter().any(|next| next.contains(node))
-        };
-        let fallbacks = members.iter().filter(|node| !is_holder(node) && takes_writes(node)).count();
         let lists = std::iter::once(&partition.owners).chain(&partition.next);
-        let writes = lists.map(|list| writes(list, takes_writes, fallbacks, demand(list))).max();
+        let fallbacks = |list: &[NodeId]| {
+            members.iter().filter(|node| !list.contains(node) && takes_writes(node)).count()
+        };
+        let writes = lists.map(|list| writes(list, takes_writes, fallbacks(list), demand(list))).max();
+        // A new owner lacks the partition's records, so it cannot coordinate.
+        let others = members.iter().filter(|node| !partition.next.iter().any(|next| next.contains(node)));
+        let has_coordinator = partition.owners.iter().chain(others).any(takes_writes);
         let (missing, present): (Vec<NodeId>, Vec<NodeId>) =
             partition.owners.iter().partition(|node| presence(**node) == Presence::Down);
         let lacking: Vec<NodeId> = present.iter().copied().filter(|&node| lacks(node, id)).collect();
@@ -183,7 +185,7 @@ fn evaluate(
             } else {
                 Service::Refused
             },
-            writes: writes.unwrap_or(Service::Refused),
+            writes: if has_coordinator { writes.unwrap_or(Service::Refused) } else { Service::Refused },
         }
     };
     ring.iter().enumerate().map(of).collect()
@@ -289,6 +291,17 @@ mod tests {
         assert!(is_cut_off([Liveness::Down, Liveness::Down]));
         assert!(!is_cut_off([Liveness::Down, Liveness::Suspect]));
         assert!(!is_cut_off([]), "alone, it is what there is");
+    }
+
+    #[test]
+    fn a_joiner_stands_in_for_an_owner_but_does_not_coordinate() {
+        let writes = |next: &[u64], down: &[u64]| {
+            let moving =
+                PartitionView { next: Some(nodes(next)), phase: Phase::Joint, ..partition(&[1, 2, 3]) };
+            one(moving, &[1, 2, 3, 4, 5], down, DEMAND).writes
+        };
+        assert_eq!(writes(&[1, 2, 4], &[2, 3, 5]), Service::Fallbacks);
+        assert_eq!(writes(&[1, 4, 5], &[1, 2, 3]), Service::Refused);
     }
 
     #[test]
