@@ -95,8 +95,13 @@ fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
             *first += u32::from(place == 0);
         }
     }
+    let final_members = match &state.transition {
+        Some(transition) if transition.is_cancelled => &transition.origin,
+        Some(transition) => &transition.target,
+        None => &state.members,
+    };
     let candidates: Vec<Candidate> =
-        state.members.iter().map(|(&node, member)| member.candidate(node)).collect();
+        final_members.iter().map(|(&node, member)| member.candidate(node)).collect();
     // If these members cannot form a valid ring, all ideal shares are zero.
     let ideals =
         Sites::of(candidates, state.local_quorums).ideal_millireplicas(&state.ring, state.quorum.n());

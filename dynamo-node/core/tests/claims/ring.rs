@@ -549,3 +549,14 @@ fn a_joiners_request_runs_as_soon_as_its_coordinator_knows_of_the_join() {
 fn a_joiners_write_does_not_start_after_its_deadline() {
     assert_eq!(put_through_an_unknown_joiner(5, 20), (false, vec![]));
 }
+
+#[test]
+fn ideal_shares_are_those_after_the_running_change() {
+    let mut fixture = Fixture::of(4);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
+    fixture.change(1, &[Change::Leave { node: name(4) }]);
+    let view = fixture.cluster(1);
+    let ideals: Vec<u64> = view.nodes.iter().map(|node| node.ideal_millireplicas).collect();
+    let whole = u64::from(view.partitions) * 1_000;
+    assert_eq!(ideals, [whole, whole, whole, 0]);
+}
