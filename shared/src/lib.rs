@@ -33,7 +33,6 @@ pub mod protocol;
 pub mod quantity;
 pub mod quorum;
 pub mod redis;
-pub mod risk;
 pub mod sent_once;
 pub mod shell;
 pub mod spreadsheet;

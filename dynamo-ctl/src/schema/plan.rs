@@ -6,6 +6,7 @@ use dynamo_types::id::{Name, NodeId};
 use dynamo_types::wire::cluster::ClusterView;
 use dynamo_types::wire::plan::{Blocker, Plan, Share};
 use dynamo_types::wire::replication::PlanQuery;
+use dynamo_types::wire::risk::LossRisk;
 use serde::{Deserialize, Serialize};
 
 use crate::output::{Column, Document, Item, cell, or_dash};
@@ -79,6 +80,9 @@ pub struct PlanForm {
     pub blockers: Vec<BlockerForm>,
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// The acknowledged writes that a commit may lose. Omitted if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub risk: Option<LossRisk>,
 }
 
 /// The data that one node sends to another.
@@ -231,6 +235,7 @@ fn form(plan: &Plan, partitions: u32, n: u8) -> PlanForm {
         moves: moves.collect(),
         blockers: plan.blockers.iter().map(BlockerForm::from).collect(),
         warnings: plan.warnings.clone(),
+        risk: plan.risk.clone(),
     }
 }
 

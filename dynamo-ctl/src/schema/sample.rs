@@ -101,7 +101,7 @@ pub(crate) fn view() -> ClusterView {
         revoked: Vec::new(),
         protocol: Protocol::NEWEST,
         stalled_on: Vec::new(),
-        dismissed: Vec::new(),
+        accepted_risks: Vec::new(),
         recovery: None,
         history: vec![
             change_of_ring(3, Some(OPERATION), 2),
@@ -280,6 +280,7 @@ pub(crate) fn plan() -> Plan {
         time_ms: Some(12_000),
         live_replicas_least: 2,
         live_replicas_examples: vec![PartitionId(0), PartitionId(1)],
+        risk: None,
         zoned_before: 8,
         zoned_after: 8,
         skew_before_permille: 0,

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use dynamo_types::id::Name;
 
+use dynamo_ops::findings::loss_risk;
+use dynamo_types::wire::risk::LossRisk;
+
 use crate::exit::Exit;
 use crate::output::{Format, Output, table_lines};
 use crate::problem::{Problem, Stop};
@@ -11,6 +14,7 @@ use crate::schema::change::describe;
 use crate::schema::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::text::{aligned, becomes, join_truncated};
 use crate::units::{count, format_bytes, format_duration, percent};
+use crate::units::{format_timestamp, now_ms};
 
 /// Maximum node pairs shown without `-o wide`.
 const PAIRS_SHOWN_MAX: usize = 16;
@@ -115,7 +119,22 @@ pub(crate) fn blockers_and_warnings(plan: &PlanForm) -> Vec<String> {
         std::iter::once(title)
             .chain(blockers.into_iter().map(|blocker| format!("    {}", describe_blocker(blocker))))
     });
-    blockers.chain(plan.warnings.iter().map(|warning| format!("warning: {warning}"))).collect()
+    let warnings = plan.warnings.iter().map(|warning| format!("warning: {warning}"));
+    blockers.chain(plan.risk.iter().flat_map(writes_at_risk)).chain(warnings).collect()
+}
+
+/// Says which acknowledged writes may be lost.
+pub(crate) fn writes_at_risk(risk: &LossRisk) -> Vec<String> {
+    let now_ms = now_ms();
+    let time = |at_ms| {
+        format!("{} ({} ago)", format_timestamp(at_ms), format_duration(now_ms.saturating_sub(at_ms)))
+    };
+    let title = format!(
+        "! writes that only {} acknowledged may be lost:",
+        join_truncated(&risk.holders, EXAMPLES_MAX)
+    );
+    let lines = loss_risk::describe(risk, time).into_iter().map(|line| format!("    {line}"));
+    std::iter::once(title).chain(lines).collect()
 }
 
 fn describe_blocker(blocker: &BlockerForm) -> String {

@@ -5,12 +5,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use dynamo_types::id::{Boot, ClusterId, Name, NodeId};
+use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
 use dynamo_types::wire::protocol::DemandSince;
 use serde::{Deserialize, Serialize};
 
 use crate::metadata::ClusterMetadata;
 use crate::metadata::consensus::Vote;
+use crate::time::Timestamp;
 use crate::version::Actor;
 
 /// A node's identity, from its certificate and configuration.
@@ -61,6 +63,22 @@ pub struct PersistentState {
     /// The highest era whose epochs this node may have served (rule P19).
     #[serde(with = "DemandSince::<8>")]
     pub era: u32,
+    /// A recent one, so that a restart does not widen the period at risk to the whole history (rule P24).
+    #[serde(with = "DemandSince::<8>")]
+    pub sync_point: Option<Arc<SyncPoint>>,
+}
+
+/// A node has every write to these partitions that was acknowledged before this time (rule P24).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SyncPoint {
+    /// In cluster time.
+    pub at: Timestamp,
+    /// In ascending order.
+    pub partitions: Vec<PartitionId>,
+    /// No ring change was running at this version.
+    pub ring_version: u64,
+    /// Identifies the ring, the stores and the quorums under which it was proven.
+    pub basis: u64,
 }
 
 /// How a node was removed from the cluster.
@@ -84,6 +102,7 @@ impl PersistentState {
             boot: Boot::default(),
             incarnations: BTreeMap::new(),
             era: 0,
+            sync_point: None,
         }
     }
 }

@@ -136,6 +136,8 @@ pub struct Flaws {
     pub keeps_hints_as_own: bool,
     /// An update marks a put that it has not read as replaced (rule P5).
     pub supersedes_unread_puts: bool,
+    /// A sync point ignores the hints that members hold (rule P24).
+    pub syncs_despite_hints: bool,
     /// A put gives up its turn while a replica waits for newer metadata (rule P19).
     pub frees_turn_when_misplaced: bool,
     /// An owner on one list of a moving partition is no fallback for the other (rule P14).

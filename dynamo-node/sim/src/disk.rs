@@ -169,6 +169,12 @@ pub struct Executed {
 }
 
 impl Disk {
+    /// Makes the store refuse writes.
+    pub(crate) fn fill(&mut self) {
+        self.is_full = true;
+        self.was_full = true;
+    }
+
     pub fn new(lanes: usize, mutant: Option<Mutant>) -> Self {
         let live = mutant::empty_store(mutant);
         Self {

@@ -102,6 +102,13 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
         )?;
         writeln!(
             out,
+            "writes before those commits: {}, of which {} were said to be at risk, and {} were lost",
+            coverage.times("write preceded a forced commit"),
+            coverage.times("write lay in a period at risk"),
+            coverage.times("write lost in a period at risk")
+        )?;
+        writeln!(
+            out,
             "outages of one node: {}, in which {} of {} updates through other nodes had an unknown outcome",
             coverage.times("raced through an outage"),
             coverage.times("update beside an outage had an unknown outcome"),

@@ -132,6 +132,11 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
             (format!("{verb} this node"), json!({ "drain": { "drain": drain } }))
         }
         Command::AcknowledgeLoss => ("acknowledge data loss".to_owned(), json!({ "acknowledge_loss": {} })),
+        Command::AcknowledgeRisks(operations) => {
+            let operations: Vec<String> = operations.iter().map(ToString::to_string).collect();
+            let text = format!("acknowledge data loss of operation {}", operations.join(", "));
+            (text, json!({ "acknowledge_loss": { "operations": operations } }))
+        }
         Command::InstallCertificate(pem) => {
             let serial = dynamo_transport::Identity::from_pem(pem).map_or_default(|identity| identity.serial);
             (

@@ -55,6 +55,7 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         | Query::Buckets
         | Query::Replication
         | Query::Propose { .. }
+        | Query::LossRisk(_)
         | Query::Transfers
         | Query::Conflicts(_)
         | Query::Repair

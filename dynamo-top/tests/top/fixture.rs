@@ -169,7 +169,7 @@ pub(crate) fn cluster() -> ClusterView {
         revoked: Vec::new(),
         protocol: Protocol::NEWEST,
         stalled_on: Vec::new(),
-        dismissed: Vec::new(),
+        accepted_risks: Vec::new(),
         recovery: None,
     }
 }

@@ -311,7 +311,7 @@ mod tests {
             revoked: Vec::new(),
             protocol: Protocol::NEWEST,
             stalled_on: Vec::new(),
-            dismissed: Vec::new(),
+            accepted_risks: Vec::new(),
             recovery: None,
             history: Vec::new(),
         }

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::risk::AcceptedRisk;
 use crate::id::{Boot, ClusterId, Name, NodeId, OperationId};
 use crate::quorum::Quorum;
 use crate::token::PartitionId;
@@ -65,9 +66,9 @@ pub struct ClusterView {
     /// If the running operation is stalled, the nodes that it waits for.
     #[serde(with = "InfoSince::<8>")]
     pub stalled_on: Vec<NodeId>,
-    /// The joiners that were dismissed while they were down, and have yet to deliver their copies.
+    /// What forced commits have put at risk, until that is acknowledged.
     #[serde(with = "InfoSince::<8>")]
-    pub dismissed: Vec<NodeId>,
+    pub accepted_risks: Vec<AcceptedRisk>,
     /// What to do if the members that are down are lost for good. A running operation has that in its own advice.
     #[serde(with = "InfoSince::<8>")]
     pub recovery: Option<String>,

@@ -24,6 +24,7 @@ use super::plan::{Change, Objective, Plan, Proposal};
 use super::protocol::{MessageSince, Never, Protocol};
 use super::repair::{QuarantinePage, RepairStatus, Scope};
 use super::replication::{PlanQuery, ReplicationReport};
+use super::risk::LossRisk;
 use super::scan::{RecordPage, RecordScan};
 use super::service::ServiceReport;
 use super::settings::{BucketConfig, BucketConfigPatch, ClusterConfig, Declarations};
@@ -154,6 +155,8 @@ pub enum Query {
     CannotStart(StartFailure),
     /// The node's purge epoch of each partition. It rises before tombstones are purged. A node that has been removed responds too.
     PurgeEpochs(#[serde(with = "MessageSince::<8>")] ()),
+    /// The acknowledged writes that would be at risk if these members were lost.
+    LossRisk(#[serde(with = "MessageSince::<8>")] Vec<NodeId>),
 }
 
 /// The result of a [`Query`].
@@ -238,6 +241,8 @@ pub enum Report {
     Service(ServiceReport),
     /// The response to [`Query::PurgeEpochs`], indexed by partition.
     PurgeEpochs(#[serde(with = "MessageSince::<8>")] Vec<u64>),
+    /// The response to [`Query::LossRisk`].
+    LossRisk(#[serde(with = "MessageSince::<8>")] Option<LossRisk>),
 }
 
 /// The response to a [`Query`].
@@ -266,7 +271,7 @@ from_report! { |contents| contents;
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
     Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
     Declarations: Declarations, StartCheck: StartCheck, Warnings: Vec<RepeatedWarning>,
-    StoredRecords: RecordPage, Service: ServiceReport, PurgeEpochs: Vec<u64>,
+    StoredRecords: RecordPage, Service: ServiceReport, PurgeEpochs: Vec<u64>, LossRisk: Option<LossRisk>,
 }
 
 from_report! { |boxed| *boxed;
@@ -399,6 +404,8 @@ pub enum Command {
     Declare(Declarations),
     /// Like [`Command::Init`], with [`ClusterConfig::local_quorums`].
     InitLocalQuorums(Init),
+    /// Stops reporting what the commits of these operations have put at risk.
+    AcknowledgeRisks(#[serde(with = "MessageSince::<8>")] Vec<OperationId>),
 }
 
 impl Command {

@@ -26,6 +26,7 @@ pub mod plan;
 pub mod protocol_7;
 pub mod repair;
 pub mod replication;
+pub mod risk;
 pub mod rpc;
 pub mod scan;
 pub mod service;

@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::protocol::InfoSince;
+use super::risk::LossRisk;
 use crate::id::{ClusterId, Name, NodeId, PlanId};
 use crate::token::PartitionId;
 
@@ -151,6 +153,9 @@ pub struct Plan {
     pub blockers: Vec<Blocker>,
     /// Warnings for the operator.
     pub warnings: Vec<String>,
+    /// The acknowledged writes that a commit may lose.
+    #[serde(with = "InfoSince::<8>")]
+    pub risk: Option<LossRisk>,
 }
 
 /// The effect of a plan on one node.

@@ -1,14 +1,14 @@
 //! `health`: which partitions have a quorum, and which would have one if nodes were lost.
 
 mod report;
-mod risk;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use dynamo_ops::findings::Check;
 use dynamo_ops::health::sites::Sites;
 use dynamo_ops::health::{Demand, PartitionHealth, Quorums};
 use dynamo_types::wire::cluster::RingView;
+use dynamo_types::wire::risk::LossRisk;
 
 use crate::cluster::buckets::unknown_bucket;
 use crate::cluster::health::{NodeFacts, facts, partition_health};
@@ -26,8 +26,8 @@ use crate::prelude::*;
 /// another site but every partition is available, and 11 if reads or writes fail in any partition.
 ///
 /// --if-lost simulates losing more nodes or whole zones, and shows which partitions would stay available,
-/// which would have no replica left, and whether acknowledged writes could be lost, so that removing the nodes
-/// would need --force. If a node and a zone have the same name, it means the node.
+/// which would have no replica left, and from when acknowledged writes could be lost, in which case removing the
+/// nodes needs --force. If a node and a zone have the same name, it means the node.
 #[derive(Debug, Args)]
 pub(super) struct Health {
     /// Read quorum [default: the bucket's, else the cluster's].
@@ -56,8 +56,8 @@ struct Scenario {
     is_diverged: bool,
     /// The hints that other sites hold for each live node that is behind.
     backlog: BTreeMap<NodeId, u64>,
-    /// The members that may hold every copy of an acknowledged write, given the simulated losses.
-    sole_holders: BTreeSet<NodeId>,
+    /// The acknowledged writes that the simulated losses would put at risk.
+    risk: Option<LossRisk>,
 }
 
 impl Subcommand for Health {
@@ -87,7 +87,7 @@ impl Subcommand for Health {
             nodes: facts(&survey, &lost),
             is_diverged: survey.findings.iter().any(|finding| finding.code == Check::Diverged),
             backlog: backlog(&survey),
-            sole_holders: risk::sole_holders(&members.view, &survey, &lost),
+            risk: if lost.is_empty() { None } else { members.fetch(&Query::LossRisk(lost)).await? },
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
         };
         let mut document = report::document(&scenario, &scenario.partitions());

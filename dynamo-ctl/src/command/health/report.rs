@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use dynamo_ops::health::{PartitionHealth, Presence, Service};
-use dynamo_types::risk::DISMISSED_JOINER;
+use dynamo_types::wire::risk::LossRisk;
 
 use super::Scenario;
 use crate::cluster::health::voters;
 use crate::prelude::*;
 use crate::schema::replication::per_zone;
+use crate::staging::report::writes_at_risk;
 
 /// Maximum partition numbers listed in one row.
 const NAMED_MAX: usize = 8;
@@ -65,6 +66,9 @@ pub(super) struct HealthHead {
     pub(super) findings: Vec<String>,
     /// With `--if-lost`, the nodes that may hold every copy of an acknowledged write. Empty if none can be lost.
     sole_holders: Vec<String>,
+    /// The partitions and the periods of those writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    risk: Option<LossRisk>,
 }
 
 #[derive(Debug, Serialize)]
@@ -147,8 +151,6 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
     }
     let longest = local.iter().map(|partition| partition.owners.len()).max().unwrap_or(0);
     let (voters_up, voters) = voters(nodes);
-    let has_dismissed_holder =
-        scenario.sole_holders.iter().any(|&holder| nodes.iter().all(|node| node.view.node != holder));
     HealthHead {
         health: match (unavailable, whole) {
             (0, whole)
@@ -198,12 +200,8 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
             .collect(),
         zones: zones(scenario, all),
         findings: Vec::new(),
-        sole_holders: nodes
-            .iter()
-            .filter(|node| scenario.sole_holders.contains(&node.view.node))
-            .map(|node| node.view.name.to_string())
-            .chain(has_dismissed_holder.then(|| DISMISSED_JOINER.to_owned()))
-            .collect(),
+        sole_holders: scenario.risk.as_ref().map_or_default(|risk| risk.holders.clone()),
+        risk: scenario.risk.clone(),
     }
 }
 
@@ -312,11 +310,8 @@ fn lines(head: &HealthHead, scope: &str) -> Vec<String> {
             format!("! {partitions} would have no live replica")
         });
     }
-    if !head.sole_holders.is_empty() {
-        lines.push(format!(
-            "! writes that only {} acknowledged may be lost",
-            join_truncated(&head.sole_holders, 6)
-        ));
+    if let Some(risk) = &head.risk {
+        lines.extend(writes_at_risk(risk));
     } else if !head.if_lost.is_empty() {
         lines.push("no acknowledged write would be lost".to_owned());
     }
@@ -368,6 +363,8 @@ impl Item for Group {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_types::token::PartitionId;
+    use dynamo_types::wire::risk::Period;
     use std::collections::BTreeSet;
 
     use dynamo_ops::health::sites::Sites;
@@ -400,7 +397,16 @@ mod tests {
         Scenario {
             is_diverged: false,
             backlog: BTreeMap::new(),
-            sole_holders: lost.iter().copied().map(NodeId).collect(),
+            risk: (!lost.is_empty()).then(|| LossRisk {
+                holders: lost.iter().map(|number| format!("node-{number}")).collect(),
+                periods: vec![Period {
+                    partitions: vec![PartitionId(0)],
+                    since_ms: None,
+                    needs_fallback: false,
+                }],
+                hints: 3,
+                last_response_ms: None,
+            }),
             demand: Demand { r: 2, w: 2, strict: false },
             quorums: Quorums::new(Quorum::DEFAULT, 4),
             sites: Sites::default(),

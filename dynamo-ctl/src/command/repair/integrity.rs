@@ -12,7 +12,8 @@ pub(super) async fn fetch(observer: &Observer, node: &NodeView) -> Result<StoreI
     report.map(|report| report.integrity).map_err(|error| node_error(&node.name, error))
 }
 
-/// Acknowledges the loss of each selected node that reports one. Nothing changes unless all respond.
+/// Acknowledges the loss of each selected node that reports one, and without a selection also what forced commits
+/// have put at risk. Nothing changes unless all respond.
 pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool) -> Result<(), Stop> {
     let members = Members::find(app).await?;
     let mut affected = Vec::new();
@@ -21,8 +22,19 @@ pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool)
             affected.push(node);
         }
     }
-    if affected.is_empty() {
+    let accepted = if scope.selects_nodes() { &[] } else { members.view.accepted_risks.as_slice() };
+    if affected.is_empty() && accepted.is_empty() {
         app.output.note("no data loss to acknowledge");
+    }
+    let verb = if dry_run { "would acknowledge" } else { "acknowledged" };
+    if !accepted.is_empty() {
+        let operations: Vec<_> = accepted.iter().map(|accepted| accepted.operation).collect();
+        let loss = format!("the data loss of operation {}", join_truncated(&operations, 4));
+        if !dry_run {
+            announce(&mut app.output, &members.view.name, &format!("stop reporting {loss}"));
+            members.apply(app, &Command::AcknowledgeRisks(operations), &["doctor"]).await?;
+        }
+        app.output.note(&format!("{verb} {loss}"));
     }
     for node in affected {
         if !dry_run {
@@ -34,7 +46,6 @@ pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool)
             let nodes = std::slice::from_ref(&node);
             members.command_each(app, nodes, &Command::AcknowledgeLoss).await?.pop().transpose()?;
         }
-        let verb = if dry_run { "would acknowledge" } else { "acknowledged" };
         app.output.note(&format!("{verb} the data loss on {}", node.name));
     }
     Ok(())

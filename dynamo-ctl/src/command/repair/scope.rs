@@ -28,6 +28,10 @@ pub(super) struct Assignment {
 }
 
 impl ScopeArgs {
+    pub(super) fn selects_nodes(&self) -> bool {
+        !self.node.is_empty()
+    }
+
     /// Resolves the names. A partition's task runs only on its owners, and `peer` is excluded so that no node
     /// repairs against itself.
     pub(super) async fn find(

@@ -58,7 +58,7 @@ impl Subcommand for RepairStart {
 pub(super) struct RepairVerify {
     #[command(flatten)]
     scope_args: ScopeArgs,
-    /// First clear the `data-loss` finding of these nodes. This restores nothing.
+    /// First clear the `data-loss` findings; with --node, only those of these nodes. This restores nothing.
     #[arg(long, conflicts_with_all = ["bucket", "partition"])]
     acknowledge_loss: bool,
     #[command(flatten)]

@@ -54,6 +54,16 @@ fn two_of_six_nodes_die_during_a_decommission() {
     change.cluster.restart(2);
     assert!(await_until(TIMEOUT, || change.cluster.log(2).contains("no longer a cluster member")));
     change.assert_recovers(3);
+
+    let doctor = change.lab.ctl(&["doctor", "--only", "data-loss"]);
+    let finding = doctor.text();
+    assert!(
+        doctor.code != 0 && finding.contains("only node-2, node-3 acknowledged may be lost"),
+        "{doctor:?}"
+    );
+    let acknowledge = change.lab.ctl(&["doctor", "--only", "data-loss", "--jq", ".items[0].command"]);
+    change.lab.bash(acknowledge.text().trim()).expect_code(0);
+    change.ctl("doctor --only data-loss");
 }
 
 #[test]

@@ -76,6 +76,10 @@ pub(super) fn draft(
             next.declarations.clone_from(declarations);
             Done::Set { version }
         }
+        Command::AcknowledgeRisks(operations) => {
+            next.accepted_risks.retain(|accepted| !operations.contains(&accepted.operation));
+            Done::Set { version }
+        }
         _ => return Err(Failure::Malformed { reason: "unsupported command".to_owned() }),
     })
 }
@@ -105,6 +109,9 @@ pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Comman
         (Command::RevokeToken(name), _) => !access::exists(state, name),
         (&Command::FinishUpgrade(to), _) => state.protocol >= to,
         (Command::Declare(declarations), _) => state.declarations == *declarations,
+        (Command::AcknowledgeRisks(operations), _) => {
+            state.accepted_risks.iter().all(|accepted| !operations.contains(&accepted.operation))
+        }
         (Command::Clear { .. }, Done::Cleared { version, numbers }) => {
             // A commit also empties the plan.
             state.ring_version < *version

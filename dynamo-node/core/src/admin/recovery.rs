@@ -67,7 +67,7 @@ impl Recovery {
             must_clear: !state.staged.is_empty()
                 || state.replication.staged.is_some()
                 || !state.reassignments.is_empty(),
-            may_lose_writes: !plan::sole_holders(&input, &gone).is_empty(),
+            may_lose_writes: plan::loss_risk(&input, &gone).is_some(),
             has_majority: has_majority(view),
         })
     }

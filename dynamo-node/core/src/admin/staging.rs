@@ -8,9 +8,10 @@ use dynamo_types::wire::admin::Commit;
 use dynamo_types::wire::balance::StagedReassignment;
 use dynamo_types::wire::plan::{Author, Blocker, Change, Plan, Staged};
 use dynamo_types::wire::replication::{PlanQuery, StagedReplicas};
+use dynamo_types::wire::risk::{AcceptedRisk, LossRisk};
 use dynamo_types::wire::status::Liveness;
 
-use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
+use super::plan::{self, Evidence, ListRules, Observed, PlannerInput, Target, WaitingNode};
 use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
@@ -167,6 +168,11 @@ pub(super) fn commit(
         next.lineage = cx.entropy.draw_u64();
     }
     let operation = OperationId(cx.entropy.draw_u64());
+    if let Some(risk) = plan.risk
+        && state.keeps_sync_points()
+    {
+        next.accepted_risks.push(AcceptedRisk { operation, at_ms: cx.cluster_time.0, risk });
+    }
     next.take_over(PlannedChange {
         operation,
         plan: plan.id,
@@ -229,6 +235,17 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
     }
 }
 
+/// What a plan would say that removes these members, and those that have been declared lost.
+pub(crate) fn risk_of_losing(cx: &Context<'_>, view: View<'_>, nodes: &[NodeId]) -> Option<LossRisk> {
+    let state = view.state();
+    let lost = state.members.iter().filter(|&(node, _)| nodes.contains(node) || state.is_lost(*node));
+    let removals: Vec<Change> =
+        lost.clone().map(|(_, member)| Change::Remove { node: member.name.clone() }).collect();
+    let base = Base::of(state, &removals);
+    let observations = Observations::of(view, cx.me.node, cx.now);
+    plan::loss_risk(&observations.input_for(&base), &lost.map(|(&node, _)| node).collect())
+}
+
 fn declares_loss(change: &Change) -> bool {
     matches!(change, Change::Remove { .. } | Change::Replace { .. })
 }
@@ -283,6 +300,7 @@ impl<'a> Base<'a> {
 pub(crate) struct Observations {
     waiting: BTreeMap<NodeId, WaitingNode>,
     observed: BTreeMap<NodeId, Observed>,
+    evidence: Evidence,
 }
 
 impl Observations {
@@ -307,7 +325,7 @@ impl Observations {
             let zone = newcomer.zone.clone();
             waiting.insert(node, WaitingNode { name, address, zone });
         }
-        Self { waiting, observed }
+        Self { waiting, observed, evidence: Evidence::of(view, now) }
     }
 
     pub(super) fn input_for<'a>(&'a self, base: &'a Base<'_>) -> PlannerInput<'a> {
@@ -339,6 +357,7 @@ impl Observations {
             dismissed: state.dismissed().collect(),
             waiting: &self.waiting,
             observed: &self.observed,
+            evidence: &self.evidence,
             limits: state.limits,
             superseded: None,
             moving: state.transition.as_ref().map(|transition| transition.operation),

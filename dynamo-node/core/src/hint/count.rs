@@ -1,6 +1,9 @@
 //! The total number of hints on this node. A leaving node is released only by a count that nothing has outdated.
 
+use dynamo_types::id::NodeId;
+
 use crate::context::{Context, HintGeneration};
+use crate::interface::message::HintSummary;
 use crate::interface::pending::{HandoffStep, Pending};
 use crate::store::StoreQuery;
 use crate::time::Instant;
@@ -25,6 +28,10 @@ pub(super) struct HintCount {
     /// `None` if the next tick has to count.
     requested_at: Option<Instant>,
     has_counted: bool,
+    /// When the last query started.
+    began: Instant,
+    /// Its result, until it is taken.
+    summary: Option<HintSummary>,
 }
 
 impl HintCount {
@@ -34,15 +41,23 @@ impl HintCount {
         if self.query == Query::Idle {
             self.query = Query::Running;
             self.generation = cx.hint_generation();
+            self.began = cx.now.monotonic;
             cx.query(StoreQuery::HintedOwners, Pending::Handoff(HandoffStep::Owners));
         }
     }
 
     /// Records the query's result. Returns whether it is the first since the start.
-    pub(super) fn found(&mut self, total: u64) -> bool {
+    pub(super) fn found(&mut self, counts: &[(NodeId, u64)]) -> bool {
+        let total = counts.iter().map(|&(_, count)| count).sum();
         self.total = (self.query != Query::Outdated).then_some(total);
+        let sole_owner = if let [(owner, _)] = *counts { Some(owner) } else { None };
+        self.summary = self.total.map(|total| HintSummary { total, sole_owner, settled_at: None, age_ms: 0 });
         self.query = Query::Idle;
         !std::mem::replace(&mut self.has_counted, true)
+    }
+
+    pub(super) fn take_summary(&mut self) -> Option<(HintSummary, Instant)> {
+        Some((self.summary.take()?, self.began))
     }
 
     pub(super) fn failed(&mut self) {

@@ -20,7 +20,7 @@ use crate::context::{Context, HintGeneration};
 use crate::flow_control::backoff::Backoff;
 use crate::ids::OpId;
 use crate::interface::effect::Notice;
-use crate::interface::message::Body;
+use crate::interface::message::{Body, HintSummary};
 use crate::interface::pending::HandoffStep;
 use crate::peers::BACKLOG_MIN;
 use crate::store::{Found, Outcome};
@@ -183,6 +183,11 @@ impl Hints {
         self.count.total(generation)
     }
 
+    /// The result of a count that has just ended, and when it began.
+    pub(crate) fn take_summary(&mut self) -> Option<(HintSummary, Instant)> {
+        self.count.take_summary()
+    }
+
     /// Explains why this node cannot finish leaving: too few nodes can take its hints. `None` while any of
     /// them may still be handed off.
     pub(crate) fn held_up(
@@ -318,7 +323,7 @@ impl Hints {
 
     /// Handles the store's counts, which name only the owners that have hints.
     fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, counts: &[(NodeId, u64)]) {
-        let is_first = self.count.found(counts.iter().map(|&(_, count)| count).sum());
+        let is_first = self.count.found(counts);
         for &(owner, count) in counts {
             let is_behind =
                 count >= BACKLOG_MIN && view.members.is_remote(owner) && view.members.is_up(owner);

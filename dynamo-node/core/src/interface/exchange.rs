@@ -4,6 +4,8 @@ use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::repair::ComparisonPurpose;
 
+use crate::time::Instant;
+
 /// The reason for an anti-entropy exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Purpose {
@@ -94,6 +96,7 @@ pub(crate) struct ExchangeResult {
     pub(crate) is_peer_intact: bool,
     /// The metadata version that the peer was known to have stored when the exchange began.
     pub(crate) peer_version: u64,
+    pub(crate) started_at: Instant,
 }
 
 /// The amount of data that an exchange has received.

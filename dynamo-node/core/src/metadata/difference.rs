@@ -50,6 +50,9 @@ pub(crate) fn differences(before: &ClusterState, after: &ClusterState) -> Vec<Di
     if after.declarations != before.declarations {
         all.push(Difference::harmless("record what the cluster file declares"));
     }
+    if after.accepted_risks.len() < before.accepted_risks.len() {
+        all.push(Difference::harmless("acknowledge data loss"));
+    }
     all
 }
 

@@ -33,6 +33,7 @@ use dynamo_types::wire::operation::Operation;
 use dynamo_types::wire::options::TokenOptions;
 use dynamo_types::wire::plan::Staged;
 use dynamo_types::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
+use dynamo_types::wire::risk::AcceptedRisk;
 use dynamo_types::wire::settings::Declarations;
 use dynamo_types::wire::types::CollectionLimits;
 use serde::{Deserialize, Serialize};
@@ -177,6 +178,9 @@ pub struct ClusterState {
     /// The buckets with that setting. Use [`Self::has_local_conditions`].
     #[serde(with = "DemandSince::<6>")]
     pub local_conditions: BTreeSet<BucketId>,
+    /// What forced commits have put at risk, until an administrator acknowledges it (rule P24).
+    #[serde(with = "DemandSince::<8>")]
+    pub accepted_risks: Vec<AcceptedRisk>,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -255,6 +259,7 @@ impl From<InitialState> for ClusterState {
             declarations: Declarations::default(),
             local_quorums: false,
             local_conditions: BTreeSet::new(),
+            accepted_risks: Vec::new(),
             collection_limits: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
@@ -276,6 +281,11 @@ impl ClusterState {
 
     /// Whether every member checks the epochs of coordinators (rule P19).
     pub fn has_epochs(&self) -> bool {
+        self.protocol >= Protocol::numbered(8)
+    }
+
+    /// Whether every member can share and store sync points, and the risks that commits accept (rule P24).
+    pub fn keeps_sync_points(&self) -> bool {
         self.protocol >= Protocol::numbered(8)
     }
 
@@ -317,7 +327,7 @@ impl ClusterState {
     }
 
     /// Whether a node's join can still be cancelled. It may then be dismissed while unreachable.
-    pub(crate) fn is_joining(&self, node: NodeId) -> bool {
+    pub fn is_joining(&self, node: NodeId) -> bool {
         self.members.get(&node).is_some_and(|member| member.status == Status::Joining)
     }
 

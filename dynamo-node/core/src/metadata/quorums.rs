@@ -119,6 +119,11 @@ impl ClusterState {
         self.settings(list).map(|(_, w)| w).fold(self.factor_of(list), u8::min)
     }
 
+    /// The same over all partitions.
+    pub fn lowest_write_quorum(&self) -> u8 {
+        self.ring.lists().iter().map(|list| self.min_write_quorum(list)).min().unwrap_or(1)
+    }
+
     /// R and W of the cluster, of every bucket, and of consensus.
     fn settings(&self, list: &[NodeId]) -> impl Iterator<Item = (u8, u8)> + use<'_> {
         let quorum = self.quorum_of(list);

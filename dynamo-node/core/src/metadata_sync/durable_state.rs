@@ -75,6 +75,7 @@ impl DurableState {
             boot,
             incarnations,
             era: self.submitted.as_ref().map_or(0, |persisted| persisted.era),
+            sync_point: self.submitted().and_then(|persisted| persisted.sync_point.clone()),
         };
         self.submit(cx, persisted, AfterSync::Adopt { metadata, origin });
     }
@@ -92,7 +93,10 @@ impl DurableState {
         }
     }
 
-    fn submit(&mut self, cx: &mut Context<'_>, persisted: PersistentState, step: AfterSync) {
+    fn submit(&mut self, cx: &mut Context<'_>, mut persisted: PersistentState, step: AfterSync) {
+        if persisted.lacks_data {
+            persisted.sync_point = None;
+        }
         cx.store(StoreOp::Keep(Box::new(persisted.clone())), Pending::Keep(Box::new(step)));
         self.submitted = Some(persisted);
     }

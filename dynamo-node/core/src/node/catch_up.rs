@@ -90,6 +90,7 @@ impl Node {
         let counted: Vec<ExchangeResult> = equal.into_iter().filter(counts).collect();
         for equal in counted {
             let is_remote = self.members.is_remote(equal.peer);
+            self.members.sync.record_repair(equal);
             self.members.replicas.record_exchange(&cx!(self, now, effects), equal, is_remote);
         }
         self.complete_catch_up(now, effects);

@@ -27,7 +27,10 @@ impl Node {
         let (Some(pending), Some(view)) = (pending, view!(self)) else { return };
         let mut cx = cx!(self, now, effects);
         match (pending, outcome) {
-            (Pending::Handoff(step), outcome) => self.hints.applied(&mut cx, view, step, outcome),
+            (Pending::Handoff(step), outcome) => {
+                self.hints.applied(&mut cx, view, step, outcome);
+                self.record_hint_count();
+            }
             (Pending::Exchange(step), outcome @ Outcome::Query(_)) => {
                 let equal = self.anti_entropy.applied(&mut cx, view, step, outcome);
                 self.on_exchanges_done(now, equal, effects);

@@ -35,6 +35,11 @@ impl Node {
         let lacks_data = persisted.lacks_data || lost_now;
         let state = &persisted.metadata.state;
         self.members.enter(state, if lacks_data { Start::DataLoss } else { Start::Restart });
+        if let Some(point) = persisted.sync_point
+            && !lacks_data
+        {
+            self.members.sync.points.insert(self.me.node, point);
+        }
         if self.has_left {
             self.base = Some(base_of(&persisted.metadata));
             self.metadata = Some(persisted.metadata);

@@ -252,6 +252,8 @@ impl Node {
                 let equal = self.anti_entropy.on_message(&mut cx, view, from, message, has_complete_copy);
                 self.on_exchanges_done(now, equal, effects);
             }
+            Body::SyncPoint(Some(point)) => _ = self.members.sync.points.insert(from, point),
+            Body::SyncPoint(None) => _ = self.members.sync.points.remove(&from),
             Body::AskClock(op) => {
                 cx.send(from, Body::Clock((op, now.wall, self.members.clocks.compared_time(now))));
             }

@@ -18,6 +18,7 @@ mod progress;
 mod proposing;
 mod service;
 mod shard;
+mod sync_point;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -511,6 +512,7 @@ impl Node {
         self.advance_anti_entropy(now, effects);
         self.complete_catch_up(now, effects);
         self.advance_transfers(now, effects);
+        self.advance_sync_point(now, effects);
     }
 
     /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.
@@ -576,6 +578,7 @@ impl Node {
         self.hints.tick(&mut cx, view);
         self.anti_entropy.returned(node);
         self.advance_anti_entropy(now, effects);
+        self.send_sync_point(now, node, effects);
     }
 
     fn on_peer_unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {

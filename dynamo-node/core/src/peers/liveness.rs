@@ -122,6 +122,11 @@ impl LivenessTable {
         })
     }
 
+    /// `None` if this incarnation has never heard from the peer.
+    pub(crate) fn last_response(&self, node: NodeId) -> Option<Instant> {
+        self.peers.get(&node).filter(|peer| peer.boot != Boot::default()).map(|peer| peer.last_seen)
+    }
+
     /// Whether this node has only just regained its first peer, so that the others may be about to respond too.
     pub(crate) fn is_reconnecting(&self, cx: &Context<'_>) -> bool {
         self.reconnected.is_some_and(|at| cx.now.monotonic.since_ms(at) < cx.config.reroute_after_ms)

@@ -18,6 +18,7 @@ mod rivals;
 mod send_times;
 mod service;
 mod site_backlog;
+mod sync_points;
 mod timeouts;
 pub(crate) mod unknown_epochs;
 pub(crate) mod waiting;
@@ -37,6 +38,7 @@ pub(crate) use rivals::Rivals;
 pub(crate) use send_times::SendTimes;
 pub(crate) use service::MembershipCheck;
 pub(crate) use site_backlog::{BACKLOG_MIN, SiteBacklog};
+pub(crate) use sync_points::SyncPoints;
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
@@ -88,6 +90,7 @@ pub(crate) struct Members {
     pub(crate) unknown_epochs: UnknownEpochs,
     pub(crate) incarnations: Incarnations,
     pub(crate) eras: Eras,
+    pub(crate) sync: SyncPoints,
     /// The reported storage usage of each node, including this one.
     pub(crate) loads: BTreeMap<NodeId, Load>,
     /// The release that each peer reports.
@@ -129,6 +132,7 @@ impl Members {
             draining_since: None,
             departure: DepartureDrain::default(),
             eras: Eras::new(persisted.map_or(0, |persisted| persisted.era)),
+            sync: SyncPoints::default(),
         }
     }
 
@@ -148,6 +152,7 @@ impl Members {
     pub(crate) fn leave(&mut self) {
         self.replicas = Replicas::new(self.me);
         self.site_backlog = SiteBacklog::default();
+        self.sync = SyncPoints::default();
         self.unknown_epochs = UnknownEpochs::default();
         self.liveness = LivenessTable::default();
         self.addresses = Addresses::default();
@@ -312,6 +317,7 @@ impl Members {
         self.programs.remove(&node);
         self.responses.forget(node);
         self.send_times.forget(node);
+        self.sync.points.remove(&node);
         self.distances.on_restart(node);
     }
 
@@ -323,6 +329,7 @@ impl Members {
         self.diverged.retain(|&node| !state.is_lost(node));
         self.without_votes.retain(|node| state.members.contains_key(node));
         self.integrity.retain(|node, _| state.members.contains_key(node));
+        self.sync.retain(state);
         self.responses.retain(|node| state.members.contains_key(&node));
         self.apply_distances();
     }

@@ -203,6 +203,7 @@ impl Members {
             is_checking: self.service != Service::Serving,
             integrity: self.integrity_of(self.me),
             era: self.eras.highest(),
+            hints: self.sync.hints_of(self.me, cx.now.monotonic),
         };
         cx.send(from, Body::ProbeReply(reply));
     }
@@ -221,6 +222,9 @@ impl Members {
         else {
             return;
         };
+        if let Some(summary) = reply.hints {
+            self.sync.record_hints(from, summary, sent);
+        }
         self.send_times.record(from, sent, now, reply.answered_us);
         self.responses.on_outlier_report(from, reply.outlier);
         if self.responses.on_disk_delay(from, now, disk_ms) || is_notable {

@@ -38,7 +38,7 @@ pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) 
         revoked: state.revoked.values().cloned().collect(),
         protocol: state.protocol,
         stalled_on,
-        dismissed: state.dismissed().collect(),
+        accepted_risks: state.accepted_risks.clone(),
         recovery: recovery.as_ref().map(ToString::to_string),
     }
 }

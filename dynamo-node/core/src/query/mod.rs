@@ -105,6 +105,7 @@ fn report(
             Report::Tokens(state.access_tokens.values().map(with_options).collect())
         }
         (Query::Plan(query), _) => Report::Plan(Box::new(staging::preview(cx, view, &query)?)),
+        (Query::LossRisk(lost), _) => Report::LossRisk(staging::risk_of_losing(cx, view, &lost)),
         (Query::Propose { objective, moves_max }, _) => {
             let observations = Observations::of(view, me, cx.now);
             let input = observations.planner_input(state);

@@ -164,6 +164,10 @@ impl Transfers {
         requests
     }
 
+    pub(crate) fn may_have_old_copies(&self) -> bool {
+        self.is_searching || !self.copies.is_empty()
+    }
+
     pub(crate) fn is_active(&self) -> bool {
         !(self.fills.is_empty() && self.copies.is_empty() && self.verifications.is_empty())
     }

@@ -6,6 +6,7 @@ use dynamo_types::wire::operation::OperationState;
 use dynamo_types::wire::plan::Change;
 
 use crate::fixture::Fixture;
+use crate::loss_risk::risk_of_losing;
 use crate::ring::{join, name};
 
 /// Only node 1 and the dismissed node 4 have the key `cart`.
@@ -56,4 +57,14 @@ fn a_plan_warns_that_a_lost_member_and_a_dismissed_joiner_may_have_had_the_only_
         reason.contains("node-1, the joiner of a cancelled operation") && reason.contains("may be lost")
     };
     assert!(blockers.iter().any(|blocker| warns(&blocker.reason)), "{blockers:?}");
+}
+
+#[test]
+fn a_dismissed_joiner_is_no_risk_once_the_members_have_synced_without_it() {
+    let mut fixture = with_dismissed_joiner();
+    fixture.run_for(200_000);
+    assert!(risk_of_losing(&mut fixture, 2, &[1]).is_some());
+    fixture.is_lost = |_| false;
+    fixture.run_for(200_000);
+    assert_eq!(risk_of_losing(&mut fixture, 2, &[1]), None);
 }

@@ -38,6 +38,7 @@ mod full_disks;
 mod hedging;
 mod hints;
 mod late_writes;
+mod loss_risk;
 mod metadata;
 mod one_order;
 mod outcomes;

@@ -124,6 +124,7 @@ struct Administrator {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Administrators {
     admin_workload: AdminWorkload,
     all: Vec<Administrator>,
@@ -133,12 +134,21 @@ pub struct Administrators {
     has_faults: bool,
     /// Whether the final checks run on lists of mixed lengths, if a cancellation has left some.
     leaves_mixed: bool,
+    /// Whether they leave the cluster alone until the cleanup.
+    pub(crate) is_idle: bool,
 }
 
 impl Administrators {
     pub fn new(admin_workload: AdminWorkload) -> Self {
         let all = (0..admin_workload.administrators).map(|_| Administrator::default()).collect();
-        Self { admin_workload, all, is_cleaning_up: false, has_faults: true, leaves_mixed: false }
+        Self {
+            admin_workload,
+            all,
+            is_cleaning_up: false,
+            has_faults: true,
+            leaves_mixed: false,
+            is_idle: false,
+        }
     }
 
     /// Schedules each administrator's first action.
@@ -171,6 +181,7 @@ impl Administrators {
             administrator.queue = match is_cleaning_up {
                 true if number == 0 => cleanup::next_actions(world, restores_replicas),
                 true => VecDeque::new(),
+                false if self.is_idle => VecDeque::new(),
                 false => choose_next(world),
             };
         }

@@ -129,7 +129,7 @@ pub enum Check {
     RingRests,
     /// After any nodes are lost, the advised commands remove them, whatever operation was running.
     WayOut,
-    /// A commit that loses an acknowledged write has warned of it.
+    /// A commit that loses an acknowledged write has warned of it, with a period that includes the write (P24).
     Warned,
     /// A partition that has lost every replica is reported as `data-loss`.
     LossReported,

@@ -146,6 +146,7 @@ pub const REQUIRED: &[&str] = &[
     "something waited for a busy node",
     "stream took another page",
     "streamed into a span that held records",
+    "sync point proven",
     "tombstone purged",
     "tombstone read",
     "transfer resumed after a crash",

@@ -180,11 +180,7 @@ impl Schedule {
                 world.restore(machine);
             }
             Fault::SlowDisk(machine, times) => world.machine_mut(machine).disk.slowness = times,
-            Fault::FullDisk(machine) => {
-                let disk = &mut world.machine_mut(machine).disk;
-                disk.is_full = true;
-                disk.was_full = true;
-            }
+            Fault::FullDisk(machine) => world.machine_mut(machine).disk.fill(),
             Fault::Damage(machine) => corrupt(world, machine),
             Fault::Freeze(machine) => world.freeze(machine, for_us),
             Fault::ClockJump(machine, by_ms) => {

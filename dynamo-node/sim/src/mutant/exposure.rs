@@ -139,7 +139,7 @@ impl Mutant {
             Self::SeedReused => &[Class::PowerCut, Class::Kill],
             Self::SingleClockExpiry => &[Class::ClockJump, Class::Kill],
             Self::MinterOutlivesForgetting => &[Class::OwnersAway],
-            Self::HintForgottenWhenSent => &[Class::OwnersAway, Class::Loss],
+            Self::HintForgottenWhenSent | Self::SyncsDespiteHints => &[Class::OwnersAway, Class::Loss],
             Self::ForgetsWhatCameSince => &[Class::OneWay, Class::Split],
             Self::AbsenceAlwaysCounts => &[Class::Wipe],
             Self::DamageIsAbsence => &[Class::Damage],

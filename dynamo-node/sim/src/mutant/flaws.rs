@@ -15,6 +15,7 @@ impl Mutant {
             Self::FillsNothing => flaws.fills_nothing = true,
             Self::StayersSkipFilling => flaws.stayers_skip_filling = true,
             Self::OneWriteQuorum => flaws.one_write_quorum = true,
+            Self::SyncsDespiteHints => flaws.syncs_despite_hints = true,
             Self::DropsEarly => flaws.drops_early = true,
             Self::ForgetsHintsOfLeavers => flaws.forgets_hints_of_leavers = true,
             Self::ReapsOnATimer => flaws.purges_on_a_timer = true,

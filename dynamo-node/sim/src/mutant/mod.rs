@@ -86,6 +86,8 @@ pub enum Mutant {
     OneWriteQuorum,
     /// P14: an old copy is deleted without verification.
     DropsEarly,
+    /// P24: a sync point ignores the hints that members hold.
+    SyncsDespiteHints,
     /// P8: hints for a former owner are discarded.
     ForgetsHintsOfLeavers,
     /// P9: tombstones are purged after a delay, even with members down.
@@ -223,6 +225,7 @@ impl Mutant {
         (Self::FillsNothing, "fills-nothing", &[Check::QuorumRead, Check::NewOwnersWhole]),
         (Self::StayersSkipFilling, "stayers-skip-filling", &[Check::QuorumRead, Check::NewOwnersWhole]),
         (Self::OneWriteQuorum, "one-write-quorum", &[Check::QuorumRead, Check::NewOwnersWhole]),
+        (Self::SyncsDespiteHints, "syncs-despite-hints", &[Check::Warned]),
         (Self::DropsEarly, "drops-early", &[Check::OldCopyLast]),
         (Self::ForgetsHintsOfLeavers, "forgets-hints-of-leavers", &[Check::HintHome]),
         (Self::ReapsOnATimer, "reaps-on-a-timer", &[Check::StaysDeleted]),

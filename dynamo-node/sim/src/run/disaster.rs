@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_core::interface::input::Input;
 use dynamo_types::wire::cluster::Phase;
+use dynamo_types::wire::control::Command;
+use dynamo_types::wire::plan::Author;
 
 use super::Run;
 use crate::administrators::Administrators;
@@ -46,7 +49,8 @@ impl Run {
         let world = &mut self.world;
         let members = world.members();
         if members.iter().all(|&at| world.machine(at).copy.is_none()) {
-            members.into_iter().for_each(|at| world.back_up(at));
+            members.iter().for_each(|&at| world.back_up(at));
+            delay_copies(world, &members);
             let in_us = world.rng.pick(&[10_000, 300_000, 1_500_000]);
             return world.alarm(in_us, Alarm::Disaster);
         }
@@ -54,6 +58,13 @@ impl Run {
         let mut lost = world.members_in_zone(zone);
         if lost.is_empty() || world.rng.chance(600) {
             lost = (0..world.rng.between(1, 3)).map(|_| world.rng.pick(&members)).collect();
+        }
+        let is_joiner = |at: &usize| world.current_state().is_joining(world.machine(*at).me.node);
+        let joiner = members.iter().copied().find(is_joiner);
+        if let Some(joiner) = joiner
+            && world.rng.chance(400)
+        {
+            lost.push(joiner);
         }
         let is_too_calm = world.current_state().transition.as_ref().is_none_or(|change| {
             !change.moves.is_empty() && change.moves.values().all(|one| one.phase == Phase::Old)
@@ -68,6 +79,9 @@ impl Run {
         world
             .coverage
             .add("members destroyed during a ring change", world.current_state().transition.is_some().into());
+        world
+            .coverage
+            .add("joiner destroyed in a disaster", joiner.is_some_and(|at| lost.contains(&at)).into());
         lost.into_iter().for_each(|at| world.destroy(at));
         let may_restore = !world.are_all_voters_among(&damaged);
         damaged.into_iter().for_each(|at| damage(world, at, may_restore));
@@ -123,6 +137,23 @@ impl Run {
         }
         gone.into_iter().for_each(|at| self.world.start(at));
         Ok(())
+    }
+}
+
+/// May fill disks or slow down the handoff of hints before a disaster, so that more writes have only their W copies.
+fn delay_copies(world: &mut World, members: &[usize]) {
+    for _ in 0..world.rng.pick(&[0, 0, 1, 2]) {
+        world.had_faults = true;
+        world.coverage.count("disk full in a disaster");
+        let machine = world.rng.pick(members);
+        world.machine_mut(machine).disk.fill();
+    }
+    if world.rng.chance(300) {
+        world.coverage.count("handoff slow in a disaster");
+        let machine = world.rng.pick(members);
+        let author = Author { name: "admin-of-limits".to_owned(), serial: "98".to_owned() };
+        let limit = Command::Limit { bytes_per_second: Some(200), partitions_at_once: None };
+        world.ask(machine, |call| Input::Command(call, author, limit));
     }
 }
 

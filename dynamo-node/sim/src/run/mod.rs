@@ -265,6 +265,10 @@ impl Run {
             let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
             self.world.alarm(at_us, alarm);
         }
+        // Sync points stop advancing during ring changes, so some disasters strike a cluster that has had none.
+        if self.options.classes.contains(&Class::Disaster) && self.world.rng.chance(250) {
+            self.administrators.iter_mut().for_each(|administrators| administrators.is_idle = true);
+        }
         self.schedule_bursts();
         self.schedule_typed_bursts();
         while self.world.now_us < self.options.duration_us && self.world.events < self.options.events_max {

@@ -151,6 +151,7 @@ impl World {
         machine.busy_until_us = machine.busy_until_us.max(now_us) + self.setup.handle_us;
         self.check_metadata(position);
         self.note_time(position);
+        self.check_sync_point(position);
         self.execute_effects(position, effects);
         self.arm_timer(position);
     }

@@ -16,6 +16,7 @@ pub(crate) mod exemptions;
 mod joins;
 mod lanes;
 mod lifecycle;
+mod loss_periods;
 mod losses;
 mod moments;
 mod outcomes;

@@ -451,9 +451,10 @@ impl World {
             let successors = self.current_state().placed(partition).readers();
             let has_moved_on = !successors.contains(&owner.me.node);
             let lacking = rows.iter().find(|(row, record)| {
+                let is_passed_on = has_moved_on && successors.iter().all(|&node| has(node, row, record));
                 !is_excused(row)
                     && !has(owner.me.node, row, record)
-                    && !(has_moved_on && successors.iter().all(|&node| has(node, row, record)))
+                    && !is_passed_on
                     && !self.registry.is_purged(row, record)
             });
             if let Some((row, _)) = lacking {

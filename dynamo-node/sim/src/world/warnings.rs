@@ -1,10 +1,11 @@
 //! Checks what plans say about losing writes, and what nodes report afterwards, against the disks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::metadata::ClusterState;
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
+use dynamo_core::time::Timestamp;
 use dynamo_core::version::Dot;
 use dynamo_types::id::{NodeId, PlanId};
 use dynamo_types::token::PartitionId;
@@ -17,17 +18,21 @@ use crate::machine::Machine;
 
 /// An acknowledged write, and how many disks had synced it, whether as owners or as fallbacks.
 #[derive(Debug, Clone)]
-struct DurableWrite {
-    row: Row,
+pub(super) struct DurableWrite {
+    pub(super) row: Row,
     /// Any of them identifies it.
-    dots: Vec<Dot>,
-    replicas: u8,
+    pub(super) dots: Vec<Dot>,
+    pub(super) replicas: u8,
+    /// When its client got the acknowledgement.
+    pub(super) at_us: u64,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Warnings {
     /// The acknowledged writes, except those that a commit has given up.
-    writes: Vec<DurableWrite>,
+    pub(super) writes: Vec<DurableWrite>,
+    /// The last sync point of each machine that was checked.
+    pub(super) sync_points: BTreeMap<usize, Timestamp>,
     /// The plans that said that writes may be lost.
     plans: BTreeSet<PlanId>,
     /// The partitions that have lost acknowledged writes along with every replica.
@@ -38,12 +43,17 @@ pub(super) struct Warnings {
 
 impl World {
     pub(crate) fn note_durable_write(&mut self, row: &Row, dots: &[Dot], replicas: u8) {
-        self.warnings.writes.push(DurableWrite { row: row.clone(), dots: dots.to_vec(), replicas });
+        self.warnings.writes.push(DurableWrite {
+            row: row.clone(),
+            dots: dots.to_vec(),
+            replicas,
+            at_us: self.now_us,
+        });
     }
 
     /// Records what a plan has told the operator.
     pub(crate) fn note_plan(&mut self, plan: &Plan) {
-        if plan.blockers.iter().any(|blocker| blocker.reason.contains("may be lost")) {
+        if plan.risk.is_some() {
             self.warnings.plans.insert(plan.id);
         }
     }
@@ -85,13 +95,16 @@ impl World {
         };
         let (gone, kept): (Vec<DurableWrite>, Vec<DurableWrite>) =
             self.warnings.writes.iter().cloned().partition(is_gone);
-        let unwarned = gone.iter().find(|write| {
-            !has_warned
-                && !self.was_wiped_out(&write.row, write.replicas)
+        let is_given_up = |write: &&DurableWrite| {
+            !self.was_wiped_out(&write.row, write.replicas)
                 && !low_quorums::is_below_every_setting(state, write.replicas)
                 && !is_on(write, &remains)
                 && is_on(write, &|machine| given_up.contains(&machine.me.node))
-        });
+        };
+        let caused: Vec<DurableWrite> = gone.iter().filter(is_given_up).cloned().collect();
+        let accepted =
+            state.accepted_risks.iter().find(|accepted| accepted.operation == transition.operation);
+        let is_reported = has_warned && (accepted.is_some() || !state.keeps_sync_points());
         let has_lost_replica = |&owner: &NodeId| {
             self.position_of(owner)
                 .map(|at| self.machine(at))
@@ -101,12 +114,17 @@ impl World {
         let lost: BTreeSet<PartitionId> = partitions
             .filter(|&partition| state.ring.owners(partition).iter().all(has_lost_replica))
             .collect();
-        if let Some(DurableWrite { row, dots, .. }) = unwarned {
+        if let Some(DurableWrite { row, dots, .. }) = caused.first()
+            && !is_reported
+        {
             let message = format!(
                 "version {} gives up the last copy of {dots:?} of {row:?} without a warning",
                 state.version
             );
             self.report_violation(Check::Warned, message);
+        }
+        if let Some(accepted) = accepted {
+            self.check_loss_period(state, &accepted.risk, &gone);
         }
         self.coverage.add("partition lost every replica", lost.len() as u64);
         self.warnings.lost.extend(lost);
@@ -119,7 +137,7 @@ impl World {
 }
 
 /// Whether a disk has a write, or one that replaced it, as an object or as a hint.
-fn holds(machine: &Machine, write: &DurableWrite) -> bool {
+pub(super) fn holds(machine: &Machine, write: &DurableWrite) -> bool {
     let rows = &machine.disk.live;
     let covers = |record: &Record| write.dots.iter().any(|&dot| record.clock.contains(dot));
     rows.objects.get(&write.row).is_some_and(|record| covers(record))

@@ -286,8 +286,8 @@ checks! {
         "The finding says which requests still work. Run `dynamo-ctl doctor` in another zone to see the other side.",
         "Restore the network between the zones, and do not remove nodes. Until then, send clients to the larger part.";
     DataLoss "data-loss":
-        "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated.",
-        "The finding gives the time and the partitions. The node's log names any corrupt files and keys.",
+        "Keys may be missing or outdated: a node lost data while no intact replica was left, or a forced commit gave up nodes that may have had the only copies.",
+        "The finding gives the times and the partitions. A node's log names any corrupt files and keys.",
         "Restore an earlier backup with `dynamo-ctl restore --deleted`. The finding stays until `dynamo-ctl repair verify --acknowledge-loss`.";
     CongestedLink "congested-link":
         "Writes need more than a link between nodes carries, so they become hints or are refused as busy.",

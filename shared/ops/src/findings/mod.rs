@@ -16,6 +16,7 @@
 //! | `diagnosis`, `remedy`, `format` | The output: a finding, the commands that fix it, and its text |
 //! | `renewal`, `deployment` | The commands that replace a certificate. They read the cluster file that they name. |
 //! | `causes` | Grouping by root cause |
+//! | [`loss_risk`] | The text for the writes that lost nodes put at risk |
 //! | [`background`] | The progress of background work |
 
 pub mod action;
@@ -28,6 +29,7 @@ mod diagnosis;
 pub mod facts;
 mod format;
 mod local_certificates;
+pub mod loss_risk;
 mod remedy;
 mod renewal;
 mod rules;

@@ -76,6 +76,7 @@ pub(crate) fn healthy() -> ClusterSnapshot {
         operation: None,
         operation_ended_ms: None,
         stalled_on: Vec::new(),
+        accepted_risks: Vec::new(),
         recovery: None,
         is_paused: false,
         certificates: Vec::new(),

@@ -15,6 +15,7 @@ use dynamo_types::wire::operation::{Operation, Transfer};
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::repair::RepairStatus;
 use dynamo_types::wire::replication::ReplicationReport;
+use dynamo_types::wire::risk::AcceptedRisk;
 use dynamo_types::wire::service::ServiceReport;
 use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::usage::BucketUsage;
@@ -64,6 +65,8 @@ pub struct ClusterSnapshot {
     pub stalled_on: Vec<NodeId>,
     /// What the cluster advises if the members that are down are lost for good.
     pub recovery: Option<String>,
+    /// What forced commits have put at risk, until that is acknowledged.
+    pub accepted_risks: Vec<AcceptedRisk>,
     /// Whether transfers are paused.
     pub is_paused: bool,
     /// The certificates whose expiry is known.

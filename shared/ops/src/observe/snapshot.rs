@@ -97,6 +97,7 @@ impl Collector {
             operation_ended_ms: view.operations.iter().filter_map(|operation| operation.ended_ms).max(),
             stalled_on: view.stalled_on.clone(),
             recovery: view.recovery.clone(),
+            accepted_risks: view.accepted_risks.clone(),
             is_paused: view.limits.is_paused,
             certificates,
             authorities: viewpoint.authorities.clone(),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::plan::Blocker;
+use dynamo_types::wire::risk::LossRisk;
 use dynamo_types::wire::status::Liveness;
 
 use super::draft::Draft;
@@ -17,8 +18,17 @@ use crate::interface::load::Load;
 use crate::interface::message::Integrity;
 
 /// Returns the cluster-wide blockers first, then the others by node name.
-pub(super) fn blockers(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Vec<Blocker> {
-    let whole = [transfer(input), replicas(input, draft), sources(input, draft, movement)];
+pub(super) fn blockers(
+    input: &PlannerInput<'_>,
+    draft: &Draft<'_>,
+    movement: &Movement,
+    risk: Option<&LossRisk>,
+) -> Vec<Blocker> {
+    let sources = match risk {
+        Some(risk) => Some(lost_writes(input, draft, risk)),
+        None => missing_sources(input, draft, movement),
+    };
+    let whole = [transfer(input), replicas(input, draft), sources];
     let nodes: BTreeSet<NodeId> = draft.members.keys().chain(input.members.keys()).copied().collect();
     let each = nodes.into_iter().flat_map(|node| {
         [
@@ -61,15 +71,9 @@ fn replicas(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Blocker> {
     })
 }
 
-/// Blocks if acknowledged writes may be lost. If owners are merely down, nothing is lost yet, but the transfer waits.
-fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Option<Blocker> {
+/// Blocks if acknowledged writes may be lost.
+fn lost_writes(input: &PlannerInput<'_>, draft: &Draft<'_>, risk: &LossRisk) -> Blocker {
     let holders = sole_holders(input, &draft.lost);
-    let is_missing = |node: &NodeId| draft.lost.contains(node) || !input.is_not_down(*node);
-    let waiting =
-        || too_few_sources(input, movement, is_missing, ["lost or down", "their transfers would wait"]);
-    if holders.is_empty() {
-        return waiting();
-    }
     let others = || holders.difference(&draft.lost).map(|&node| input.integrity(node));
     let is_any_down = others().any(|integrity| integrity == Integrity::Intact);
     let is_any_rebuilding = others().any(|integrity| integrity != Integrity::Intact);
@@ -79,41 +83,28 @@ fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> 
         (true, false) => "lost or down",
         (true, true) => "lost, down or rebuilding",
     };
-    let result = "writes acknowledged only by those nodes may be lost";
-    too_few_sources(input, movement, |node| holders.contains(node), [state, result]).or_else(|| {
-        let mut names: Vec<String> = holders.iter().map(|&node| input.name_of(node)).collect();
-        names.sort();
-        names.dedup();
-        let reason = format!(
-            "too many nodes are gone, and they may have stood in for other replicas ({} {state}): {result}; bring one of \
-             them back",
-            names.join(", ")
-        );
-        Some(cluster_blocker("sources", reason, true))
-    })
+    let reason = format!(
+        "too few source replicas remain ({} {state}): writes acknowledged only by those nodes may be lost; bring one of \
+         them back",
+        risk.holders.join(", ")
+    );
+    let owned = risk.periods.iter().filter(|period| !period.needs_fallback);
+    let partitions = owned.flat_map(|period| period.partitions.iter().copied()).take(EXAMPLES_MAX).collect();
+    Blocker { partitions, ..cluster_blocker("sources", reason, true) }
 }
 
-fn too_few_sources(
-    input: &PlannerInput<'_>,
-    movement: &Movement,
-    is_gone: impl Fn(&NodeId) -> bool,
-    [state, result]: [&str; 2],
-) -> Option<Blocker> {
-    let site = |node| input.members.get(&node).and_then(|member| input.site_of(member));
-    let lacking = |before: &[NodeId]| match input.superseded {
-        Some(state) => state.is_write_quorum(before, |node| is_gone(&node)),
-        None => before.chunk_by(|&one, &other| site(one) == site(other)).any(|owners| {
-            owners.iter().filter(|node| is_gone(node)).count()
-                >= owners.len().min(input.rules(before).min_write_quorum.into())
-        }),
-    };
-    let short: Vec<_> = movement.moves.iter().filter(|moved| lacking(&moved.before)).collect();
+/// Blocks if owners are merely down. Nothing is lost yet, but the transfers wait.
+fn missing_sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Option<Blocker> {
+    let is_gone = |node: NodeId| draft.lost.contains(&node) || !input.is_not_down(node);
+    let short: Vec<_> =
+        movement.moves.iter().filter(|moved| input.is_write_quorum(&moved.before, is_gone)).collect();
     let owners = short.iter().flat_map(|moved| &moved.before);
-    let gone: BTreeSet<NodeId> = owners.copied().filter(is_gone).collect();
+    let gone: BTreeSet<NodeId> = owners.copied().filter(|&node| is_gone(node)).collect();
     let gone: Vec<String> = gone.into_iter().map(|node| input.name_of(node)).collect();
     let partitions = short.iter().map(|moved| moved.partition).take(EXAMPLES_MAX).collect();
     let reason = format!(
-        "too few source replicas remain for {} of the moving partitions ({} {state}): {result}; bring one of them back",
+        "too few source replicas remain for {} of the moving partitions ({} lost or down): their transfers would wait; \
+         bring one of them back",
         short.len(),
         gone.join(", ")
     );

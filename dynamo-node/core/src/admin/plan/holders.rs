@@ -1,18 +1,12 @@
-//! Decides whether giving up some members can lose acknowledged writes (rule P14).
-//!
-//! Plans, `--force`, the advice after a failure and `health --if-lost` all ask [`sole_holders`].
+//! Decides whether the members that are gone are enough to have made a write quorum (rule P24).
 
 use std::collections::BTreeSet;
 
-use crate::id::{Name, NodeId};
-
-/// How messages name a joiner that was dismissed while it was down. The cluster keeps only its id.
-pub const DISMISSED_JOINER: &str = "the joiner of a cancelled operation";
+use dynamo_types::id::{Name, NodeId};
 
 /// Whether a member can be relied on for the writes that it has acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Standing {
+pub(super) enum Standing {
     /// It is up, and has lost no data.
     Intact,
     /// It does not respond, so it may never return.
@@ -25,17 +19,11 @@ pub enum Standing {
 
 /// A member that may have acknowledged writes. The members of a site that is being added have not.
 #[derive(Debug, Clone, Copy)]
-pub struct Holder<'a> {
-    node: NodeId,
-    site: Option<&'a Name>,
-    standing: Standing,
-}
-
-impl<'a> Holder<'a> {
-    /// `site` is `None` without local quorums.
-    pub fn new(node: NodeId, site: Option<&'a Name>, standing: Standing) -> Self {
-        Self { node, site, standing }
-    }
+pub(super) struct Holder<'a> {
+    pub(super) node: NodeId,
+    /// `None` without local quorums.
+    pub(super) site: Option<&'a Name>,
+    pub(super) standing: Standing,
 }
 
 /// The members that may have had every copy of an acknowledged write. Empty if giving up the lost ones loses none.
@@ -44,7 +32,7 @@ impl<'a> Holder<'a> {
 /// do not count, since the write may not have reached them. `write_quorum` is the lowest W of any bucket or partition.
 ///
 /// `dismissed` are the joiners that were dismissed while they were down. Their sites are unknown, so they count in each.
-pub fn sole_holders(
+pub(super) fn sole_holders(
     members: &[Holder<'_>],
     dismissed: &BTreeSet<NodeId>,
     write_quorum: u8,
@@ -72,7 +60,7 @@ mod tests {
         let sites: Vec<Name> = members.iter().map(|(site, _)| site.parse().unwrap()).collect();
         let members = (1..).zip(members).zip(&sites);
         let members: Vec<Holder<'_>> = members
-            .map(|((node, &(_, standing)), site)| Holder::new(NodeId(node), Some(site), standing))
+            .map(|((node, &(_, standing)), site)| Holder { node: NodeId(node), site: Some(site), standing })
             .collect();
         sole_holders(&members, &BTreeSet::new(), write_quorum).into_iter().map(|node| node.0).collect()
     }

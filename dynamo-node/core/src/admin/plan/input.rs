@@ -6,11 +6,12 @@ use std::net::SocketAddr;
 use dynamo_types::id::{BucketId, ClusterId, Name, NodeId, OperationId};
 use dynamo_types::map::Bucket;
 use dynamo_types::quorum::Quorum;
-use dynamo_types::risk::DISMISSED_JOINER;
+use dynamo_types::token::PartitionId;
 use dynamo_types::wire::balance::{PartitionLoad, Reassignment};
 use dynamo_types::wire::cluster::TransferLimits;
 use dynamo_types::wire::status::Liveness;
 
+use super::Evidence;
 use crate::interface::load::Load;
 use crate::interface::message::Integrity;
 use crate::metadata::{ClusterState, Member};
@@ -44,6 +45,7 @@ pub(crate) struct PlannerInput<'a> {
     pub(crate) waiting: &'a BTreeMap<NodeId, WaitingNode>,
     /// This node's observations of all nodes. It counts itself as up.
     pub(crate) observed: &'a BTreeMap<NodeId, Observed>,
+    pub(crate) evidence: &'a Evidence,
     pub(crate) limits: TransferLimits,
     /// The ring change in progress.
     pub(crate) moving: Option<OperationId>,
@@ -83,6 +85,23 @@ impl PlannerInput<'_> {
     /// The quorums of one of the ring's lists.
     pub(super) fn rules(&self, list: &[NodeId]) -> ListRules {
         self.lists.get(&list.len()).copied().unwrap_or(ListRules { n: self.quorum.n(), min_write_quorum: 1 })
+    }
+
+    /// Each partition, with the owners that serve its reads.
+    pub(super) fn partitions(&self) -> impl Iterator<Item = (PartitionId, &[NodeId])> {
+        (0..).map(PartitionId).zip(self.ring.lists().iter().map(Vec::as_slice))
+    }
+
+    /// Whether the owners that match could have acknowledged a write by themselves, in any site.
+    pub(super) fn is_write_quorum(&self, list: &[NodeId], matches: impl Fn(NodeId) -> bool) -> bool {
+        if let Some(state) = self.superseded {
+            return state.is_write_quorum(list, matches);
+        }
+        let site = |node| self.members.get(&node).and_then(|member| self.site_of(member));
+        list.chunk_by(|&one, &other| site(one) == site(other)).any(|owners| {
+            let needed = owners.len().min(self.rules(list).min_write_quorum.into());
+            owners.iter().filter(|&&node| matches(node)).count() >= needed
+        })
     }
 
     /// Without a local observation, a member is suspect. A waiting node is up, since some member has seen it
@@ -131,7 +150,7 @@ impl PlannerInput<'_> {
         let name = self.members.get(&node).map(|member| &member.name).or_else(waiting);
         match name {
             Some(name) => name.to_string(),
-            None if self.dismissed.contains(&node) => DISMISSED_JOINER.to_owned(),
+            None if self.dismissed.contains(&node) => "the joiner of a cancelled operation".to_owned(),
             None => node.to_string(),
         }
     }

@@ -9,6 +9,7 @@ mod blockers;
 mod check;
 mod draft;
 mod estimate;
+mod holders;
 mod input;
 mod propose;
 mod rejection;
@@ -26,7 +27,7 @@ mod tests;
 pub(crate) use check::check_with;
 pub(crate) use input::{ListRules, Observed, PlannerInput, WaitingNode};
 pub(crate) use propose::propose;
-pub(crate) use risk::sole_holders;
+pub(crate) use risk::{Evidence, loss_risk};
 pub(crate) use takeover::indispensable;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,6 +107,7 @@ fn plan(
     let n = draft.quorum.n();
     let movement = Movement::between(input, draft, after);
     let (live_replicas_least, live_replicas_examples) = survey::live_replicas_least(input, draft, after);
+    let risk = loss_risk(input, &draft.lost);
     Plan {
         id: id(input, draft, after),
         cluster: input.cluster,
@@ -122,12 +124,13 @@ fn plan(
         zoned_after: survey::zoned(after, &draft.members, n),
         skew_before_permille: survey::skew_permille(input.ring, &survey::ideals_before(input)),
         skew_after_permille: survey::skew_permille(after, ideal_millireplicas),
-        blockers: blockers::blockers(input, draft, &movement),
+        blockers: blockers::blockers(input, draft, &movement, risk.as_ref()),
         warnings: takeover::warning(input, draft)
             .into_iter()
             .chain(warnings::warnings(input, draft, &movement, after))
             .collect(),
         moves: movement.moves,
+        risk,
     }
 }
 

@@ -242,6 +242,7 @@ impl Exchange {
             has_gaps,
             is_peer_intact: self.is_peer_intact,
             peer_version: self.peer_version,
+            started_at: self.started_at,
         })
     }
 

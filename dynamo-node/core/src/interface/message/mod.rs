@@ -23,6 +23,7 @@ use dynamo_types::wire::rpc::{Request, Response};
 use dynamo_types::wire::vitals::Machine;
 use serde::{Deserialize, Serialize};
 
+use crate::durable::SyncPoint;
 use crate::ids::OpId;
 use crate::interface::load::Load;
 use crate::metadata::consensus::{Base, Consensus};
@@ -205,6 +206,8 @@ pub enum Body {
     ProbeReply(ProbeReply),
     /// Rejects a read, write or vote for its epoch (rule P19).
     Fenced(#[serde(with = "MessageSince::<8>")] Fenced),
+    /// The sender's sync point, when it changes and when the receiver returns (rule P24).
+    SyncPoint(#[serde(with = "MessageSince::<8>")] Option<Arc<SyncPoint>>),
 }
 
 /// A node's cluster time, if it has compared its clock with others.
@@ -232,6 +235,21 @@ pub struct ProbeReply {
     /// The highest era that the sender knows (rule P19).
     #[serde(with = "InfoSince::<8>")]
     pub era: u32,
+    /// The hints that the sender holds (rule P24).
+    #[serde(with = "InfoSince::<8>")]
+    pub hints: Option<HintSummary>,
+}
+
+/// A node's last count of its hints.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HintSummary {
+    pub total: u64,
+    /// Set if all are for one owner.
+    pub sole_owner: Option<NodeId>,
+    /// The ring version of the count. `None` if the node had old copies, or a ring change was running.
+    pub settled_at: Option<u64>,
+    /// The time since the count began.
+    pub age_ms: u64,
 }
 
 /// How far a node has recovered from losing data (rule P7), in the partition that is furthest behind.

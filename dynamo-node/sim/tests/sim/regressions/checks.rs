@@ -88,6 +88,7 @@ fn is_repeated_version_reported(lose: impl Fn(&mut Cluster, usize)) -> bool {
     let first = t.node(other).update(KEY, put()).unwrap().version;
     t.node(other).update(KEY, Operation::Delete).unwrap();
     assert!(t.until(|t| t.record(owner, KEY).is_empty()));
+    t.advance(1_000);
     lose(&mut t, owner);
     t.advance(8_000);
     let removal =

@@ -192,9 +192,11 @@ fn a_key_that_one_owner_has_not_seen_deleted_is_not_listed() {
             let context = t.node(stale).read(KEY, &RequestOptions::default()).unwrap().context;
             t.split(&[stale]);
             t.node(stale % 3 + 1).write(KEY, None, RequestOptions { context: Some(context), ..RequestOptions::default() }).unwrap();
+            t.hold(|_, _, body| is_replication(body));
             t.heal();
             let scan = Verb::Scan(Scan::new(t.bucket));
             let is_listed = matches!(t.node(stale).request(None, scan), Ok(Answer::Scanned(page)) if !page.keys.is_empty());
+            release_all(t);
             t.advance(10_000);
             is_listed
         })

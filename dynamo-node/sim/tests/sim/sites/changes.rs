@@ -50,6 +50,7 @@ fn a_cluster_moves_to_another_site_without_a_failed_request() {
     let refusal = t.node(4).read(KEY, &RequestOptions::default()).unwrap_err();
     assert!(refusal.to_string().contains("zone z2 is being added"), "{refusal}");
     let mut count = count_during_change(t, &keys, &[1, 2, 3]);
+    t.advance(1_000);
     t.change(1, each(1..=3, leave)).unwrap();
     count += count_during_change(t, &keys, &[4, 5, 6, 7]);
     for key in &keys {

@@ -1,9 +1,10 @@
 //! Findings about missing store files, corruption and data loss.
 
+use dynamo_types::wire::risk::AcceptedRisk;
 use dynamo_types::wire::vitals::EpisodeKind;
 
 use crate::findings::format::{abbreviate, count, time};
-use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
+use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity, loss_risk};
 
 pub(super) fn missing_files(node: &Member, report: &Observed) -> Option<Diagnosis> {
     let name = &node.name;
@@ -43,7 +44,23 @@ pub(super) fn corruption(node: &Member, report: &Observed) -> Option<Diagnosis> 
     ))
 }
 
+fn forced_commit(
+    snapshot: &ClusterSnapshot,
+    AcceptedRisk { operation, at_ms, risk }: &AcceptedRisk,
+) -> Diagnosis {
+    let time = |at_ms| snapshot.viewpoint.clock_time(at_ms, snapshot.now_ms);
+    let what = format!("writes that only {} acknowledged may be lost", abbreviate(&risk.holders));
+    Diagnosis::new(Severity::Critical, Check::DataLoss, what, "repair verify --acknowledge-loss --wait")
+        .since(Some(*at_ms))
+        .with_all_evidence(loss_risk::describe(risk, time))
+        .with_evidence(format!("operation {operation} was forced at {}", time(*at_ms)))
+        .advise(
+            "first repeat the writes of that period or restore them from a backup, then acknowledge the loss",
+        )
+}
+
 pub(super) fn losses(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    findings.extend(snapshot.accepted_risks.iter().map(|accepted| forced_commit(snapshot, accepted)));
     for (node, report) in snapshot.measured() {
         let (name, Some(loss)) = (&node.name, &report.integrity.loss) else { continue };
         let what = format!("{name} may have lost data permanently: no intact replica was left");

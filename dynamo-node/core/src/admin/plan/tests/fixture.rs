@@ -12,6 +12,7 @@ use dynamo_types::wire::plan::{Change, Plan, Share};
 use dynamo_types::wire::status::Liveness;
 
 use super::super::{ListRules, Observed, PlannerInput, Target, WaitingNode, make};
+use crate::admin::plan::Evidence;
 use crate::interface::load::Load;
 use crate::interface::message::Integrity;
 use crate::metadata::{Member, Status};
@@ -24,6 +25,7 @@ pub(super) struct Fixture {
     pub(super) reassignments: Vec<Reassignment>,
     pub(super) load: Vec<PartitionLoad>,
     pub(super) buckets: BTreeMap<BucketId, Bucket>,
+    pub(super) evidence: Evidence,
     pub(super) ring: Ring,
     pub(super) members: BTreeMap<NodeId, Member>,
     pub(super) left: BTreeMap<NodeId, Name>,
@@ -65,6 +67,7 @@ impl Fixture {
             reassignments: Vec::new(),
             load: Vec::new(),
             buckets: BTreeMap::new(),
+            evidence: Evidence::default(),
         }
     }
 
@@ -143,6 +146,7 @@ impl Fixture {
             members: &self.members,
             left: &self.left,
             dismissed: std::collections::BTreeSet::new(),
+            evidence: &self.evidence,
             waiting: &self.waiting,
             observed: &self.observed,
             limits: self.limits,
