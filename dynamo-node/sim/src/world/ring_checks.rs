@@ -362,7 +362,7 @@ impl World {
     }
 
     /// Checks that these nodes have synced the required acknowledged writes of a partition. A node whose
-    /// disk was full may lack writes that a former owner still holds.
+    /// disk was full may lack writes that a former owner still holds, or has turned into hints for it.
     fn check_complete(
         &mut self,
         state: &ClusterState,
@@ -382,7 +382,8 @@ impl World {
                 || former.iter().filter_map(|&node| self.position_of(node)).any(|at| self.has(at, write));
             for at in nodes.iter().filter_map(|&node| self.position_of(node)) {
                 let machine = self.machine(at);
-                let is_excused = machine.was_lost || (machine.disk.was_full && is_kept());
+                let is_excused = machine.was_lost
+                    || (machine.disk.was_full && (is_kept() || self.has_hint(machine.me.node, write)));
                 if !is_excused && !self.has(at, write) {
                     missing = Some((machine.me.name.clone(), write.clone()));
                 }
@@ -410,6 +411,12 @@ impl World {
             );
             self.report_violation(Check::NewOwnersWhole, message);
         }
+    }
+
+    fn has_hint(&self, owner: NodeId, write: &Acknowledged) -> bool {
+        let mut hints =
+            self.machines.iter().filter_map(|machine| machine.disk.durable.hinted(owner, &write.row));
+        hints.any(|hint| write.dots.iter().any(|&dot| hint.clock.contains(dot)))
     }
 
     fn has(&self, position: usize, write: &Acknowledged) -> bool {
