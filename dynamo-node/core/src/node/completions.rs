@@ -89,6 +89,9 @@ impl Node {
 
     pub(super) fn failed(&mut self, now: Now, ticket: Ticket, failure: StoreFailure, effects: &mut Effects) {
         let is_corrupt = matches!(failure, StoreFailure::Corrupt(_));
+        if is_corrupt {
+            self.members.sync.on_corruption();
+        }
         let behind = match failure {
             StoreFailure::Behind { partition, heard: peer_epoch, .. } => Some((partition, peer_epoch)),
             _ => None,

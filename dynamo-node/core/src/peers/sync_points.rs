@@ -67,6 +67,11 @@ impl SyncPoints {
         }
     }
 
+    /// Notes that a row is unreadable. An exchange goes on without merging into it.
+    pub(crate) fn on_corruption(&mut self) {
+        self.surveys.clear();
+    }
+
     pub(super) fn retain(&mut self, state: &ClusterState) {
         self.points.retain(|node, _| state.members.contains_key(node));
         self.hints.retain(|node, _| state.members.contains_key(node));

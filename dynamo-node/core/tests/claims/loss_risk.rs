@@ -116,3 +116,16 @@ fn an_accepted_risk_outlasts_the_node_that_committed_it_until_it_is_acknowledged
     fixture.run_for(2_000);
     assert_eq!(fixture.cluster(3).accepted_risks, []);
 }
+
+#[test]
+fn a_write_that_an_unreadable_row_keeps_out_stays_at_risk() {
+    let (mut fixture, [a, b, c, ..]) = settled();
+    let row = fixture.row(KEY);
+    fixture.store_mut(c).damaged.insert(row);
+    // Without reads, the row is not restored.
+    fixture.is_lost = |body| matches!(body, Body::Read { .. });
+    let written_ms = fixture.now_ms;
+    fixture.put(a, KEY, "milk");
+    fixture.run_for(3 * SYNC_MS);
+    assert!(period_of_key(&mut fixture, c, &[a, b]).since_ms <= Some(written_ms));
+}
