@@ -1,5 +1,7 @@
 //! Replicas fence a former coordinator, so that a failover is both quick and in order (rule P19).
 
+use std::collections::BTreeSet;
+
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Body, Question, Turn};
@@ -14,6 +16,7 @@ use dynamo_types::wire::update::{Expiry, Operation, Output, SetCondition, Update
 
 use crate::consensus::{updated, with_bucket};
 use crate::fixture::{Fixture, RequestOptions};
+use crate::ring::join;
 use crate::types::{KEY, cluster, run, split};
 
 const INCR: Operation = Operation::Increment(1);
@@ -488,4 +491,34 @@ fn a_coordinator_that_has_missed_a_deleted_put_does_not_bring_it_back() {
     request.options.is_resent = true;
     assert!(matches!(fixture.send(b, request), Ok(Answer::Written(_))));
     assert_eq!(exact(&mut fixture, c, Operation::Delete), Ok(Output::Flag(false)));
+}
+
+#[test]
+fn a_new_owner_takes_a_partition_over_even_before_it_learns_of_its_turn() {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, false);
+    fixture.add_node(5);
+    fixture.delay_links(&[[1, 5], [2, 5], [3, 5], [4, 5]], 10);
+    fixture.change(1, &[join(5)]);
+    let first_reader = |fixture: &Fixture, node, key: &str| {
+        let state = &fixture.metadata(node)?.state;
+        Some(state.placed(state.partitions.of(fixture.row(key).token())).readers()[0])
+    };
+    let keys: Vec<String> = (0..100).map(|number| format!("key-{number}")).collect();
+    let is_moved = |fixture: &Fixture, key: &str| first_reader(fixture, 1, key) == Some(NodeId(5));
+    fixture.time_until(|fixture| keys.iter().any(|key| is_moved(fixture, key)));
+    let key = keys.iter().find(|key| is_moved(&fixture, key)).unwrap();
+    fixture.stall_disk(5);
+    fixture.delivered.clear();
+    let update = Update::new(fixture.bucket(), fixture.row(key).key().clone(), vec![INCR]).or_convergent();
+    let call = fixture.begin(4_000, 1, None, Verb::Update(update));
+    fixture.run_for_precisely(18);
+    assert_ne!(first_reader(&fixture, 5, key), Some(NodeId(5)));
+    fixture.resume_disk(5);
+
+    assert_eq!(updated(time(&mut fixture, call).1).unwrap().results, [Ok(Output::Integer(1))]);
+    let writes = fixture.delivered.iter().filter_map(|sent| match &sent.body {
+        Body::ReplicateEncoded(write) => Some((sent.from, write.fence.is_some())),
+        _ => None,
+    });
+    assert_eq!(writes.collect::<BTreeSet<_>>(), [(NodeId(5), true)].into());
 }

@@ -72,9 +72,8 @@ impl Coordinator {
     pub(super) fn permit(&self, cx: &Context<'_>, view: View<'_>, row: &Row) -> Permit {
         let partition = view.partition_of(row);
         let state = view.state();
-        // Any other node refuses the write, or holds it as a fallback.
-        let is_owner = || view.local_readers(partition).contains(&cx.me.node);
-        if !needs_tenure(view, row) || (state.has_epochs() && !is_owner()) {
+        // Any other node refuses the write, or holds it as a fallback. An incoming owner may just have missed its turn.
+        if !needs_tenure(view, row) || (state.has_epochs() && !view.is_holder(row, cx.me.node)) {
             return Permit::Free;
         }
         match self.order.tenures.get(&partition) {
