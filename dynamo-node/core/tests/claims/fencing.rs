@@ -17,7 +17,7 @@ use dynamo_types::wire::update::{Expiry, Operation, Output, SetCondition, Update
 use crate::consensus::{updated, with_bucket};
 use crate::fixture::{Fixture, RequestOptions};
 use crate::ring::join;
-use crate::types::{KEY, cluster, run, split};
+use crate::types::{KEY, cluster, run, split, update};
 
 const INCR: Operation = Operation::Increment(1);
 
@@ -521,4 +521,27 @@ fn a_new_owner_takes_a_partition_over_even_before_it_learns_of_its_turn() {
         _ => None,
     });
     assert_eq!(writes.collect::<BTreeSet<_>>(), [(NodeId(5), true)].into());
+}
+
+#[test]
+fn a_turn_that_ends_between_a_promise_and_a_recall_still_passes_to_the_oldest_write() {
+    // The reservation lapses after a second.
+    for takeover_ms in (970..1_030).step_by(10) {
+        let (mut fixture, [a, b, c, _]) = cluster();
+        let mut read = update(&fixture, Vec::new());
+        read.returns_contents = true;
+        read.reservation = Some(7);
+        fixture.ask_within(4_000, a, None, Verb::Update(read)).unwrap();
+        let put = Verb::Put(fixture.put_of(KEY, Some("100"), &RequestOptions::default()));
+        let queued = fixture.begin(4_000, a, None, put);
+        let queued_ms = fixture.now_ms;
+        fixture.admin(a, Command::Drain { drain: true }).unwrap();
+        fixture.run_for_precisely(queued_ms + takeover_ms - fixture.now_ms);
+        fixture.delay_links(&[[a, b], [b, c]], 20);
+
+        let later = begin(&mut fixture, b, KEY, INCR);
+        let results = updated(time(&mut fixture, later).1).unwrap().results;
+        assert_eq!(results, [Ok(Output::Integer(101))], "{takeover_ms}");
+        time(&mut fixture, queued).1.unwrap();
+    }
 }

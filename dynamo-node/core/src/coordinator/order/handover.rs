@@ -2,6 +2,7 @@
 
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
+use dynamo_types::wire::rpc::LATE_MS;
 
 use super::tenure::{Permit, Tenure, handover_ms};
 use super::{Order, needs_tenure, rows_in};
@@ -86,7 +87,14 @@ impl Coordinator {
 
     pub(super) fn take_over(&mut self, cx: &Context<'_>, view: View<'_>, partition: PartitionId) {
         let promised = self.promises.highest(partition);
-        self.order.tenure_of(partition).take_over(cx, view, promised);
+        let queues = rows_in(&self.order.keys, view, partition);
+        let oldest = queues.filter_map(|(_, key)| Some(key.waiting.front()?.since)).min();
+        // A successor whose epoch is lower would go first, and overtake these requests.
+        let is_pressing = oldest.is_some_and(|oldest| cx.now.monotonic.since_ms(oldest) >= LATE_MS / 2);
+        let tenure = self.order.tenure_of(partition);
+        if !is_pressing || !tenure.awaits_recall(cx, view, promised) {
+            tenure.take_over(cx, view, promised);
+        }
         self.order.contested.insert(partition);
     }
 

@@ -31,6 +31,8 @@ pub(super) struct Tenure {
     successors: BTreeMap<NodeId, u64>,
     /// When the first of them asked.
     recalled: Instant,
+    /// Since when this node has expected the first of them.
+    outbid: Option<Instant>,
     /// The highest number seen.
     highest: u64,
     /// When the last takeover ended. No other node has coordinated since.
@@ -99,6 +101,7 @@ impl Tenure {
             predecessors: BTreeSet::new(),
             successors: BTreeMap::new(),
             recalled: Instant::default(),
+            outbid: None,
             highest: 0,
             since: Instant(u64::MAX),
             is_forced: false,
@@ -108,7 +111,7 @@ impl Tenure {
 
     /// Whether no takeover is under way, by this node or from it.
     pub(super) fn is_settled(&self) -> bool {
-        self.takeover().is_none() && self.successors.is_empty()
+        self.takeover().is_none() && self.successors.is_empty() && self.outbid.is_none()
     }
 
     /// `promised` is the highest number that this node's own replica has promised.
@@ -147,8 +150,16 @@ impl Tenure {
         }
     }
 
+    /// Whether this node's replica has just promised a higher epoch, whose holder is likely to ask for the partition next.
+    pub(super) fn awaits_recall(&mut self, cx: &Context<'_>, view: View<'_>, promised: u64) -> bool {
+        let now = cx.now.monotonic;
+        let is_outbid = matches!(self.stage, Stage::Held(number) if number < promised);
+        is_outbid && now.since_ms(*self.outbid.get_or_insert(now)) < handover_ms(view)
+    }
+
     /// Begins a takeover, unless one is under way.
     pub(super) fn take_over(&mut self, cx: &Context<'_>, view: View<'_>, promised: u64) {
+        self.outbid = None;
         if self.takeover().is_some() {
             return;
         }
@@ -168,6 +179,7 @@ impl Tenure {
 
     /// Ends a takeover that no request waits for any more, and that may never find its majority.
     pub(super) fn stop_preparing(&mut self) {
+        self.outbid = None;
         if matches!(self.stage, Stage::Preparing(..)) {
             self.stage = Stage::Idle;
         }
