@@ -1,4 +1,4 @@
-//! The output shapes of the commands that report on clients. The gateway's tests check their values.
+//! The commands that report on clients. The gateway's tests check most of their values.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -26,4 +26,22 @@ fn client_reports_keep_their_fields() {
         assert!(output["items"][0].is_object(), "{output}");
     }
     registry.close(|name| commands.contains(&name));
+}
+
+#[test]
+fn the_verdict_counts_each_redis_command_once() {
+    let lab = Lab::new();
+    let cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
+    let mut redis = TcpStream::connect(cluster.gateway(1, "redis")).unwrap();
+    redis.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let writes = "MSET a 1 b 2 c 3\r\nEVAL return 1 a\r\nMULTI\r\nINCR a\r\nINCR a\r\nEXEC\r\n";
+    redis.write_all(format!("{writes}MGET a b c\r\nQUIT\r\n").as_bytes()).unwrap();
+    redis.read_to_end(&mut Vec::new()).unwrap();
+
+    // The read came last, and is counted within a second.
+    let counts = ".verdict | [.writes, .reads] | map(.timely + .late + .failed)";
+    let has_read = format!("({counts})[1] > 0");
+    lab.ctl(&["latency", "--until", &has_read, "--timeout", "60s"]).expect_code(0);
+    let output = lab.ctl(&["latency", "--jq", counts]).expect_code(0);
+    assert_eq!(serde_json::from_slice::<[u64; 2]>(&output.stdout).unwrap(), [3, 1]);
 }

@@ -104,7 +104,7 @@ impl Call {
             .map(|Failed(code, detail)| ErrorKey::new(*code, Some(self.bucket.id)).with_message(detail));
         self.caller.meter.count(1, error);
         if let Some(Failed(code, _)) = &failed {
-            self.caller.meter.count_error(self.access.into(), 1, *code);
+            self.caller.meter.count_error(self.access.into(), *code);
         }
     }
 
@@ -195,7 +195,7 @@ async fn respond(
         meter
             .count(1, failed.map(|Failed(code, detail)| ErrorKey::new(*code, bucket()).with_message(detail)));
         if let (Some(kind), Some(Failed(code, _))) = (kind, failed) {
-            meter.count_error(kind, 1, *code);
+            meter.count_error(kind, *code);
         }
         backend.clients().http_response(response.status().as_u16());
         // A load balancer can move only a new connection to another node.

@@ -63,6 +63,8 @@ pub(super) struct Running {
     /// The index in the command table.
     index: Option<usize>,
     is_rejected: bool,
+    /// Whether it only joins a transaction.
+    is_queued: bool,
     cost: u32,
     /// `None` while it waits for earlier commands.
     began: Option<Instant>,
@@ -81,6 +83,7 @@ impl Running {
             name: name.unwrap_or("unknown"),
             index: found.map(|(index, _)| index),
             is_rejected: request.command.is_err(),
+            is_queued: session.transaction.is_some() && request.command.is_ok(),
             cost: cost(request),
             began: None,
         }
@@ -101,25 +104,25 @@ impl Running {
         self.began.get_or_insert_with(Instant::now);
     }
 
-    /// `None` unless the command reads or writes keys by name. A transaction counts as a write.
+    /// `None` unless the command reads or writes keys by name. Whatever may write counts as a write.
     fn kind(&self) -> Option<RequestKind> {
         let command = COMMANDS.get(self.index?)?;
-        if self.name == "exec" {
+        if self.name == "exec" || (matches!(self.name, "eval" | "evalsha") && !self.is_queued) {
             return Some(RequestKind::Write);
         }
-        (command.last_key != 0 || matches!(command.run, Run::Script)).then(|| command.access.into())
+        let has_keys = command.last_key != 0 || matches!(command.run, Run::Script);
+        (has_keys && !self.is_queued).then(|| command.access.into())
     }
 
     pub(super) fn end(self, outcome: &Outcome) {
         let stats = &self.database.backend.stats;
+        let elapsed = self.began.map_or_default(|began| began.elapsed());
         if let Some(command) = self.index.and_then(|index| stats.by_command.get(index)) {
-            let elapsed = self.began.map_or_default(|began| began.elapsed());
             command.record(elapsed, self.is_rejected, outcome.is_err());
         }
-        if let (Some(kind), Some(code)) =
-            (self.kind(), first_error(self.name, outcome).and_then(|it| it.code))
-        {
-            self.database.caller.meter.count_error(kind, self.cost.into(), code);
+        if let Some(kind) = self.kind() {
+            let code = first_error(self.name, outcome).and_then(|error| error.code);
+            self.database.caller.meter.count_command(kind, elapsed, code);
         }
         let error = first_error(self.name, outcome).and_then(|error| {
             stats.errors.fetch_add(1, Relaxed);

@@ -8,6 +8,7 @@ use dynamo_types::error::{ErrorCode, Failure};
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::key::{Key, Value};
 use dynamo_types::token::Token;
+use dynamo_types::wire::clients::Port;
 use dynamo_types::wire::rpc::{Answer, Verb};
 use dynamo_types::wire::slowlog::{SlowRequest, Timing};
 
@@ -95,7 +96,7 @@ impl Operation {
         self.record(self.outcome(result), timing.unwrap_or_default(), !is_redirect, bytes_out);
     }
 
-    /// `None` for scans, and for scripts, whose reads and writes count by themselves.
+    /// `None` for scans and scripts.
     fn kind(&self) -> Option<RequestKind> {
         match self.name {
             "get" => Some(RequestKind::Read),
@@ -135,8 +136,12 @@ impl Operation {
         match (self.kind(), result) {
             // Another node will answer it.
             (None, _) | (_, Ok(Some(Answer::Outranked(_)))) => {}
-            (Some(kind), Ok(_)) => kind.count_success(&mut tally.service, total_us),
-            (Some(kind), Err((code, _))) if is_request => kind.count_error(&mut tally.service, 1, code),
+            // Its command counts as a whole.
+            _ if tally.id.port == Port::Redis => {}
+            (Some(kind), Ok(_)) => kind.count(&mut tally.service, total_us, None),
+            (Some(kind), Err((code, _))) if is_request => {
+                kind.count(&mut tally.service, total_us, Some(code));
+            }
             (Some(_), Err(_)) => {}
         }
         if is_request {

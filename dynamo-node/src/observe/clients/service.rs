@@ -38,20 +38,21 @@ impl RequestKind {
         }
     }
 
-    pub(super) fn count_success(self, report: &mut ServiceReport, took_us: u64) {
+    /// Counts one request.
+    pub(super) fn count(self, report: &mut ServiceReport, took_us: u64, error: Option<ErrorCode>) {
         let outcomes = self.of(report);
-        if took_us > TARGET_US {
+        if error.is_some_and(is_failure) {
+            outcomes.failed += 1;
+        } else if took_us > TARGET_US {
             outcomes.late += 1;
         } else {
             outcomes.timely += 1;
         }
     }
+}
 
-    pub(super) fn count_error(self, report: &mut ServiceReport, requests: u64, code: ErrorCode) {
-        if !ANSWERS.contains(&code) {
-            self.of(report).failed += requests;
-        }
-    }
+fn is_failure(code: ErrorCode) -> bool {
+    !ANSWERS.contains(&code)
 }
 
 /// Idle seconds take no space.
@@ -124,9 +125,17 @@ impl Clients {
 }
 
 impl Meter {
-    /// Counts gateway requests that ended with an error. Successes are counted by their operations.
-    pub(crate) fn count_error(&self, kind: RequestKind, requests: u64, code: ErrorCode) {
-        kind.count_error(&mut self.tally().service, requests, code);
+    /// Counts a Redis command once, however many reads and writes it has made.
+    pub(crate) fn count_command(&self, kind: RequestKind, took: Duration, error: Option<ErrorCode>) {
+        let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+        kind.count(&mut self.tally().service, took_us, error);
+    }
+
+    /// Counts an HTTP request that ended with an error. Its operations count the answers, since a long poll is not late.
+    pub(crate) fn count_error(&self, kind: RequestKind, code: ErrorCode) {
+        if is_failure(code) {
+            kind.count(&mut self.tally().service, 0, Some(code));
+        }
     }
 }
 
@@ -144,11 +153,11 @@ mod tests {
         for code in
             [ErrorCode::NotFound, ErrorCode::PreconditionFailed, ErrorCode::Busy, ErrorCode::OverQuota]
         {
-            RequestKind::Write.count_error(&mut report, 1, code);
+            RequestKind::Write.count(&mut report, 0, Some(code));
         }
-        RequestKind::Write.count_success(&mut report, TARGET_US);
-        RequestKind::Write.count_success(&mut report, TARGET_US + 1);
-        assert_eq!(report.writes, Outcomes { timely: 1, late: 1, failed: 2 });
+        RequestKind::Write.count(&mut report, TARGET_US, None);
+        RequestKind::Write.count(&mut report, TARGET_US + 1, None);
+        assert_eq!(report.writes, Outcomes { timely: 3, late: 1, failed: 2 });
     }
 
     #[test]
