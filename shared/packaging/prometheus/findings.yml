@@ -620,7 +620,7 @@ groups:
           ) and on (cluster, node) dynamo_finding{code="data-loss",severity!="note",symptom="false"}
         for: 1m
         annotations:
-          summary: "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated."
+          summary: "Keys may be missing or outdated: a node lost data while no intact replica was left, or a forced commit gave up nodes that may have had the only copies."
           runbook: dynamo-ctl explain data-loss
       - alert: DynamoCongestedLink
         expr: |
