@@ -1,6 +1,7 @@
 //! The token space as 256 equal ranges, each with its load, replicas and status.
 
 mod noise;
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -11,9 +12,10 @@ use dynamo_types::id::NodeId;
 use dynamo_types::map::{Bucket, ClusterMap};
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::{Phase, Status};
-use dynamo_types::wire::telemetry::{self, RANGES, range_of};
+use dynamo_types::wire::telemetry::{self, range_of};
 use serde::Serialize;
 
+use self::window::{Load, Window};
 use crate::model::scene::{Scene, per_second};
 use crate::text;
 
@@ -156,23 +158,9 @@ pub struct HotKey {
     pub command: String,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
-struct Load {
-    gets_per_s: f64,
-    puts_per_s: f64,
-    bytes_per_s: f64,
-    stored_bytes: u64,
-}
-
-impl Load {
-    fn ops_per_s(&self) -> f64 {
-        self.gets_per_s + self.puts_per_s
-    }
-}
-
 impl Ring {
     pub fn of(scene: &Scene<'_>) -> Self {
-        let loads = loads(scene);
+        let Window { loads, seconds } = Window::of(scene);
         let has_samples = scene.live().next().is_some();
         let baseline = scene.app.baseline.as_ref();
         let overlapping =
@@ -194,7 +182,6 @@ impl Ring {
         };
         let hot = hot_ranges(&loads, &scene.app.settings.thresholds, owners);
         let rates: Vec<f64> = loads.iter().map(Load::ops_per_s).collect();
-        let seconds = scene.live().map(|sample| sample.seconds).max().unwrap_or(1);
         let smoothed = noise::smooth(&rates, seconds.into());
         let busiest = busiest(&rates, &smoothed, hottest_key, owners);
         let selected = scene.app.ui.range.and_then(|range| u8::try_from(range).ok());
@@ -285,27 +272,6 @@ fn busiest(
         }
     };
     ranked.into_iter().take(BUSIEST_MAX).map(busy).collect()
-}
-
-fn loads(scene: &Scene<'_>) -> Vec<Load> {
-    let mut loads = vec![Load::default(); RANGES];
-    for sample in scene.live() {
-        for range in &sample.ranges {
-            let Some(load) = loads.get_mut(usize::from(range.range)) else { continue };
-            load.gets_per_s += per_second(range.gets, sample.seconds);
-            load.puts_per_s += per_second(range.puts, sample.seconds);
-            load.bytes_per_s +=
-                per_second(range.read_bytes.saturating_add(range.written_bytes), sample.seconds);
-        }
-    }
-    for (node, sample) in &scene.moment.samples {
-        for stored in scene.stored(*node, sample) {
-            if let Some(load) = loads.get_mut(usize::from(stored.range)) {
-                load.stored_bytes = load.stored_bytes.saturating_add(stored.bytes);
-            }
-        }
-    }
-    loads
 }
 
 /// The partitions that overlap a range.

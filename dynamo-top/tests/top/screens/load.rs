@@ -5,10 +5,10 @@ use dynamo_top::input::poller::Response;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::wire::control::Report;
 use dynamo_types::wire::replication::ReplicationReport;
-use dynamo_types::wire::telemetry::AnswerSample;
+use dynamo_types::wire::telemetry::{AnswerSample, RangeSample};
 
 use super::reports::{busy, press};
-use super::{assert_shows, play_with};
+use super::{assert_shows, model, play_with};
 use crate::fixture::{START_MS, address, empty, screen_of, until};
 
 #[test]
@@ -54,4 +54,19 @@ fn healthy_links_within_a_site_are_left_to_the_zones_pane() {
     assert!(!press(&mut app, "3").contains("Zones"));
     assert_shows(&press(&mut app, "Z"), &["zone-1 zone-2 up"]);
     assert_shows(&press(&mut until(60), "3"), &["zone-1 zone-3 down"]);
+}
+
+#[test]
+fn a_steady_hot_range_stands_out_at_a_low_request_rate() {
+    // Range 77 gets six times the mean load, which in any five seconds could be chance.
+    let mut app = empty();
+    play_with(&mut app, 0..40, |sample| {
+        let get = |range| RangeSample { range, gets: 1, puts: 0, read_bytes: 0, written_bytes: 0 };
+        let others = (0..20).map(|index| u8::try_from((sample.sequence * 20 + index) % 256).unwrap());
+        let hot = sample.sequence.is_multiple_of(2).then_some(77);
+        sample.ranges = others.chain(hot).map(get).collect();
+    });
+    let ring = model(&app).ring;
+    let spikes: Vec<u8> = ring.busiest.iter().filter(|busy| busy.is_spike).map(|busy| busy.range).collect();
+    assert_eq!(spikes, [77]);
 }
