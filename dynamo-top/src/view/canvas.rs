@@ -27,6 +27,8 @@ pub struct Canvas<'a> {
     pub ctl: &'a str,
     /// The `dynamo-ctl` command that shows the same as the focused pane.
     pub command: &'a str,
+    /// The key that opens the findings pane.
+    pub findings_key: &'a str,
     /// Whether a frame has shown `command`. The focused pane may have several.
     pub has_shown_command: bool,
     pub skin: Skin,

@@ -12,12 +12,15 @@ use crate::tui::widget::paint::{fit, put, set_style, truncate_to, width};
 
 type StyledText = (String, Role);
 
+/// In the banner, a command may shorten the text to this width.
+const TEXT_COLUMNS_MIN: u16 = 36;
+
 /// The findings that match the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a FindingRow> {
     model.findings.iter().filter(|finding| ui.matches_filter_any([finding.text.as_str(), finding.code]))
 }
 
-/// Draws the first causes in a fixed number of rows, so that the panes stay in place. Returns the area below.
+/// Draws the most serious findings in a fixed number of rows, so that the panes stay in place. Returns the area below.
 pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     let height = match area.height {
         0..=2 => return area,
@@ -32,11 +35,8 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
         canvas.line(banner, empty_message(canvas.model), Role::Dim);
         return rest;
     }
-    let causes = findings.iter().filter(|finding| !finding.symptom);
-    let symptoms = findings.iter().filter(|finding| finding.symptom);
-    // The symptoms of a problem matter more than a note.
-    let mut ranked: Vec<_> = causes.chain(symptoms).collect();
-    ranked.sort_by_key(|finding| finding.severity == Severity::Note);
+    let mut ranked: Vec<_> = findings.iter().collect();
+    ranked.sort_by_key(|finding| rank(finding));
     let mut left = banner;
     let mut shown = 0;
     while !left.is_empty()
@@ -48,39 +48,79 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     rest
 }
 
-/// Draws a finding with its commands, if they fit whole. `more` findings follow. Returns the rows below.
+/// What clients suffer now comes first. That is a critical symptom, such as failing reads, and then the causes.
+fn rank(finding: &FindingRow) -> impl Ord + use<> {
+    let is_critical = finding.severity == Severity::Critical;
+    (
+        finding.severity == Severity::Note,
+        finding.until_ms.is_some(),
+        !is_critical,
+        finding.symptom != is_critical,
+    )
+}
+
+/// Draws a finding with a command. `more` findings follow. Returns the rows below.
 fn draw_in_banner(canvas: &mut Canvas<'_>, area: Rect, finding: &FindingRow, more: usize) -> Rect {
-    let pointer = match more {
-        0 => " see :findings ".to_owned(),
-        more => format!(" {more} more in :findings "),
-    };
+    let key = canvas.findings_key;
+    let pointer = if more == 0 { format!(" {key}: details ") } else { format!(" {key}: {more} more ") };
     let text = format!(" {} {}", sign(finding.severity), finding.text);
     let steps: String = finding.steps.iter().flat_map(|step| ["  ", step]).collect();
     let room = |rows_left: u16| {
         let ends_with_pointer = rows_left == 1 && more > 0;
         area.width.saturating_sub(if ends_with_pointer { width(&pointer) } else { 0 })
     };
-    let mut lines = vec![vec![canvas.skin.span(text.as_str(), role(finding.severity))]];
-    let mut is_whole = width(&text) <= room(area.height);
-    if width(&text).saturating_add(width(&steps)) <= room(area.height) {
-        lines.iter_mut().for_each(|line| line.push(canvas.skin.span(steps.as_str(), Role::Accent)));
-    } else if area.height > 1 && !steps.is_empty() && width(&steps) < room(area.height - 1) {
-        lines.push(vec![canvas.skin.span(format!(" {steps}"), Role::Accent)]);
-    } else {
-        is_whole &= steps.is_empty();
-    }
-    let is_last = usize::from(area.height) == lines.len();
+    let is_urgent = finding.severity != Severity::Note && finding.until_ms.is_none();
+    let fits = width(&text).saturating_add(width(&steps)) <= room(area.height);
+    let needs_row = !fits && area.height > 1 && !steps.is_empty() && width(&steps) < room(area.height - 1);
+    let rows = 1 + u16::from(needs_row);
+    let is_whole = fits || (needs_row && width(&text) <= area.width);
     // On a narrow screen, the finding itself matters most.
-    let has_pointer = is_last && (more > 0 || !is_whole) && area.width >= 3 * width(&pointer);
+    let has_pointer = area.height == rows && (more > 0 || !is_whole) && area.width >= 3 * width(&pointer);
     if has_pointer {
         let at = (area.width - width(&pointer), area.height - 1);
         put(canvas.buf, area, at, &pointer, canvas.skin.style(Role::Dim));
     }
-    let available = area.width - if has_pointer && area.height == 1 { width(&pointer) } else { 0 };
-    if let Some(first) = lines.first_mut().and_then(|line| line.first_mut()) {
-        first.content = truncate_to(&text, available, canvas.skin.glyphs.ellipsis()).into();
+    let columns = area.width - if has_pointer && area.height == 1 { width(&pointer) } else { 0 };
+    let command = if fits && !steps.is_empty() {
+        steps.clone()
+    } else if is_urgent && !needs_row {
+        short_command(canvas.ctl, finding, columns, width(&text))
+    } else {
+        String::new()
+    };
+    let text = shortened(&text, columns.saturating_sub(width(&command)), canvas.skin.glyphs.ellipsis());
+    let first = vec![canvas.skin.span(text, role(finding.severity)), canvas.skin.span(command, Role::Accent)];
+    let rest = canvas.spans(area, first);
+    if needs_row {
+        canvas.spans(rest, vec![canvas.skin.span(format!(" {steps}"), Role::Accent)])
+    } else {
+        rest
     }
-    lines.into_iter().fold(area, |rest, line| canvas.spans(rest, line))
+}
+
+/// The finding's own command if it leaves the text whole, and otherwise `doctor`, which prints that command.
+fn short_command(ctl: &str, finding: &FindingRow, columns: u16, text_columns: u16) -> String {
+    let own = format!("  {}", finding.command);
+    let doctor = format!("  {ctl} doctor");
+    if text_columns.saturating_add(width(&own)) <= columns {
+        own
+    } else if text_columns.min(TEXT_COLUMNS_MIN) + width(&doctor) <= columns {
+        doctor
+    } else {
+        String::new()
+    }
+}
+
+/// Drops whole clauses from the end of a text until it fits, and then letters.
+fn shortened(text: &str, columns: u16, ellipsis: char) -> String {
+    let mut kept = text;
+    while width(kept) > columns
+        && let Some(at) =
+            [": ", "; ", " (", ", its "].iter().filter_map(|separator| kept.rfind(separator)).max()
+    {
+        kept = &kept[..at];
+    }
+    truncate_to(kept, columns, ellipsis)
 }
 
 /// Draws the full-screen pane, with evidence for the selected finding.

@@ -35,7 +35,7 @@ use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::axis::WINDOW_COLUMNS;
 use crate::model::nodes::NodeRow;
-use crate::tui::keymap::{Action, Keymap};
+use crate::tui::keymap::{Action, Context, Keymap};
 use crate::tui::mouse::{Hits, Target};
 use crate::tui::pane::Pane;
 use crate::tui::widget::footer::{Footer, Hint};
@@ -67,12 +67,16 @@ pub fn draw(
         return hits;
     }
     let command = command(model, ui, &settings.ctl);
+    let chords = keymap.chords(Context::Pane(ui.pane), Action::Show(Pane::Findings));
+    let findings_key =
+        chords.first().map_or_else(|| ":findings".to_owned(), |chord| chord.short(ui.skin.glyphs));
     let mut canvas = Canvas {
         model,
         ui,
         zone: &settings.zone,
         ctl: &settings.ctl,
         command: &command,
+        findings_key: &findings_key,
         has_shown_command: false,
         skin: ui.skin,
         buf,

@@ -11,7 +11,7 @@ use dynamo_top::tui::widget::bullet::{self, Amounts};
 use dynamo_top::tui::widget::footer::{Footer, Hint};
 use dynamo_top::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use dynamo_top::tui::widget::help::Help;
-use dynamo_top::tui::widget::lines::{Lines, Series};
+use dynamo_top::tui::widget::lines::{Lines, Series, decades};
 use dynamo_top::tui::widget::matrix::{self, Matrix, Shade};
 use dynamo_top::tui::widget::paint;
 use dynamo_top::tui::widget::ranks::{Decider, Rank, Ranks};
@@ -152,7 +152,8 @@ fn draw_lines(skin: Skin, area: Rect, buffer: &mut Buffer) {
         Series { values: &line(2e4, 6e5), role: Role::Warn, letter: '*' },
     ];
     let failures: Vec<_> = (0..60).map(|at| (20..26).contains(&at)).collect();
-    Lines { series: &series, failures: &failures, target_us: 3e5, skin }.render(area, buffer);
+    Lines { series: &series, failures: &failures, target_us: 3e5, decades: [3.0, 6.0], skin }
+        .render(area, buffer);
 }
 
 #[test]
@@ -446,7 +447,8 @@ proptest! {
         let labels = [Label { range: cursor, text: "1".into(), role: Role::Text }];
         Ring { ranges: &ranges, labels: &labels, centre: &[], skin }.render(area, &mut buffer);
         let series = [Series { values: &values, role: Role::Text, letter: '*' }];
-        Lines { series: &series, failures: &vec![true; values.len()], target_us: 3e5, skin }.render(area, &mut buffer);
+        let decades = decades(values.iter().flatten().copied());
+        Lines { series: &series, failures: &vec![true; values.len()], target_us: 3e5, decades, skin }.render(area, &mut buffer);
         let buckets: Vec<Bucket> = values
             .windows(3)
             .filter_map(|w| Some(Bucket { low_us: w[0]?, high_us: w[1]?, count: w[2]? }))

@@ -31,20 +31,39 @@ pub struct Series<'a> {
 
 #[derive(Debug, Clone, Copy)]
 pub struct Lines<'a> {
-    /// All of one length. Later ones are drawn on top.
+    /// Later ones are drawn on top.
     pub series: &'a [Series<'a>],
     /// For each value, whether requests failed then.
     pub failures: &'a [bool],
     pub target_us: f64,
+    /// From [`decades`]. Charts side by side share them.
+    pub decades: [f64; 2],
     pub skin: Skin,
 }
 
+/// The logarithms of the lowest and the highest decade that these microseconds need.
+pub fn decades(values: impl Iterator<Item = f64> + Clone) -> [f64; 2] {
+    let logs = values.map(f64::log10);
+    let low = logs.clone().fold(LEAST[0], f64::min).floor().max(MOST[0]);
+    let high = logs.fold(LEAST[1], f64::max).ceil().min(MOST[1]);
+    [low, high]
+}
+
 impl Lines<'_> {
-    fn bounds(&self) -> [f64; 2] {
-        let logs = self.series.iter().flat_map(|series| series.values).flatten().map(|us| us.log10());
-        let low = logs.clone().fold(LEAST[0], f64::min).floor().max(MOST[0]);
-        let high = logs.fold(LEAST[1], f64::max).ceil().min(MOST[1]);
-        [low, high]
+    /// The decades per row. Whole rows lie between two labels, so that the labels are evenly spaced.
+    fn step(&self, height: u16) -> f64 {
+        let [low, high] = self.decades;
+        let steps = f64::from(height.max(2) - 1);
+        if steps >= high - low { 1.0 / (steps / (high - low)).floor() } else { ((high - low) / steps).ceil() }
+    }
+
+    /// The canvas, such that each row is centred on its label.
+    fn bounds(&self, height: u16) -> [f64; 2] {
+        let [_, high] = self.decades;
+        let (_, dots) = self.marker(' ');
+        let step = self.step(height);
+        let margin = step * (1.0 - 1.0 / f64::from(dots)) / 2.0;
+        [high - step * f64::from(height.max(2) - 1) - margin, high + margin]
     }
 
     /// The marker of a line, and its dots from the top of a cell to the bottom.
@@ -81,17 +100,19 @@ impl Lines<'_> {
         }
     }
 
-    /// Labels the target, and each decade whose row is still free.
+    /// Labels the decades and the target. If they share a row, the target's label is on its line.
     fn draw_axis(&self, buf: &mut Buffer, area: Rect, bounds: [f64; 2]) {
-        let decades = (0..=8).rev().map(f64::from).filter(|decade| (bounds[0]..=bounds[1]).contains(decade));
+        let [_, high] = self.decades;
+        let stride = self.step(area.height).max(1.0);
+        let decades = (0..8).map(|steps| high - stride * f64::from(steps));
+        let decades = decades.take_while(|decade| *decade >= bounds[0].max(MOST[0]));
         let mut taken = Vec::new();
-        for log in [self.target_us.log10()].into_iter().chain(decades) {
+        for log in decades.chain([self.target_us.log10()]) {
             let y = self.row_of(log, bounds, area.height);
-            if !taken.contains(&y) {
-                taken.push(y);
-                let label = format!("{:>6}", round_latency(10_f64.powf(log)));
-                put(buf, area, (0, y), &label, self.skin.style(Role::Dim));
-            }
+            let x = if taken.contains(&y) { GUTTER } else { 0 };
+            let label = format!("{:>6} ", round_latency(10_f64.powf(log)));
+            put(buf, area, (x, y), &label, self.skin.style(Role::Dim));
+            taken.push(y);
         }
     }
 }
@@ -103,13 +124,12 @@ impl Widget for &Lines<'_> {
             return;
         }
         let plot = Rect { x: area.x + GUTTER, width: area.width - GUTTER, ..area };
-        let bounds = self.bounds();
+        let bounds = self.bounds(area.height);
         let newest = number(self.failures.len().saturating_sub(1).max(1) as u64);
         let target = self.target_us.log10();
         let columns = (0..plot.width).step_by(2);
         let dotted: Vec<_> =
             columns.map(|x| (newest * (f64::from(x) + 0.25) / f64::from(plot.width), target)).collect();
-        self.draw_axis(buf, area, bounds);
         let canvas = Canvas::default().x_bounds([0.0, newest]).y_bounds(bounds).marker(self.marker('-').0);
         let paint = |context: &mut Context<'_>| {
             context.draw(&Points { coords: &dotted, color: self.skin.colour(Role::Dim) });
@@ -117,6 +137,7 @@ impl Widget for &Lines<'_> {
             self.draw_series(context, bounds);
         };
         canvas.paint(paint).render(plot, buf);
+        self.draw_axis(buf, area, bounds);
         for (at, _) in (0..).zip(self.failures).filter(|(_, has_failed)| **has_failed) {
             let x = cells(number(at) / newest, plot.width - 1);
             set_cell(buf, plot, (x, 0), self.skin.glyphs.lost(), self.skin.style(Role::Bad));

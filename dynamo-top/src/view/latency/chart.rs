@@ -13,12 +13,15 @@ use crate::stats::op_kind::OpKind;
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::lines::{Lines, Series};
+use crate::tui::widget::lines::{Lines, Series, decades};
 use crate::tui::widget::paint::{fit, number, put, width};
 use crate::view::canvas::{Canvas, Frame, split};
 
 /// From this width, the title names the quorum.
 const WIDTH_WITH_QUORUM: u16 = 56;
+
+/// From this height, the chart has the p50 too.
+const HEIGHT_WITH_MEDIAN: u16 = 7;
 
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
@@ -37,18 +40,31 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let (plot, figures) = split(inner, inner.height.saturating_sub(1));
     let tail_role = if latency.verdict.standing() <= Standing::Met { Role::Good } else { Role::Warn };
     let first = latency.columns.len().saturating_sub(WINDOW_COLUMNS);
-    let quantiles = |permille| -> Vec<Option<f64>> {
-        let columns = latency.columns.iter().skip(first);
-        columns.map(|digest| digest.as_ref()?.quantile_us(permille).map(number)).collect()
-    };
+    // In a few rows, two lines would share their cells.
+    let lowest = if plot.height >= HEIGHT_WITH_MEDIAN { 500 } else { 990 };
+    let both = [OpKind::Reads, OpKind::Writes].map(|kind| canvas.model.latency(kind));
+    let drawn: Vec<f64> = both
+        .iter()
+        .flat_map(|latency| [quantiles(latency, lowest), quantiles(latency, 990)])
+        .flatten()
+        .flatten()
+        .collect();
+    let medians = if plot.height >= HEIGHT_WITH_MEDIAN { quantiles(latency, 500) } else { Vec::new() };
     let series = [
-        Series { values: &quantiles(500), role: Role::Accent, letter: '.' },
-        Series { values: &quantiles(990), role: tail_role, letter: '*' },
+        Series { values: &medians, role: Role::Accent, letter: '.' },
+        Series { values: &quantiles(latency, 990), role: tail_role, letter: '*' },
     ];
+    let decades = decades(drawn.iter().copied());
     let failures = latency.failures.get(first..).unwrap_or_default();
-    (&Lines { series: &series, failures, target_us: number(TARGET_US), skin: canvas.skin })
+    (&Lines { series: &series, failures, target_us: number(TARGET_US), decades, skin: canvas.skin })
         .render(plot, canvas.buf);
     draw_figures(canvas, figures, latency, tail_role);
+}
+
+/// One value for each column of the chart.
+fn quantiles(latency: &Latency, permille: u64) -> Vec<Option<f64>> {
+    let columns = latency.columns.iter().skip(latency.columns.len().saturating_sub(WINDOW_COLUMNS));
+    columns.map(|digest| digest.as_ref()?.quantile_us(permille).map(number)).collect()
 }
 
 /// The percentiles in the colours of their lines, and then the failures or the period.

@@ -420,7 +420,10 @@ fn problems_never_move_the_ring_or_the_charts() {
         };
         let broken = until(SECOND_DEATH_S + 12);
         assert_eq!(rows(&broken), rows(&until(10)));
-        assert_shows(&screen_of(&broken, width, height), &["! node-2 is down", "more in :findings"]);
+        let screen = screen_of(&broken, width, height);
+        let banner = screen.lines().nth(1).unwrap();
+        assert!(banner.contains("have no quorum") && banner.contains("dynamo-ctl "), "{screen}");
+        assert_shows(&screen, &[" 9: ", " more"]);
     }
     assert_shows(&screen_of(&one_died(), 120, 36), &["$ dynamo-ctl node show node-3"]);
 }
