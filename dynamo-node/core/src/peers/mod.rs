@@ -193,6 +193,14 @@ impl Members {
         self.responses.is_outlier(node) && 2 * slow.count() <= owners.len()
     }
 
+    /// Like [`Self::is_slow_among`], without the verdicts that have outlasted their faults.
+    pub(crate) fn is_still_slow_among(&self, cx: &Context<'_>, node: NodeId, owners: &[NodeId]) -> bool {
+        let is_slow = |node: NodeId| {
+            self.responses.is_outlier(node) && !self.responses.has_recovered(node, cx.now.monotonic)
+        };
+        is_slow(node) && 2 * owners.iter().filter(|&&owner| is_slow(owner)).count() <= owners.len()
+    }
+
     /// Whether a peer may be running, and about to connect. One of the two nodes has just started, or may have.
     pub(crate) fn may_be_connecting(&self, cx: &Context<'_>, node: NodeId) -> bool {
         let now = cx.now.monotonic;

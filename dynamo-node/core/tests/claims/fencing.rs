@@ -381,6 +381,22 @@ fn an_update_that_waits_for_the_hung_disk_of_its_coordinator_is_unknown_within_a
 }
 
 #[test]
+fn an_owner_that_was_slow_earlier_does_not_prolong_the_wait_for_a_hung_disk() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    fixture.run_for_precisely(18_000);
+    fixture.delay_links(&[[c, a], [c, b], [c, d]], 600);
+    fixture.run_for_precisely(3_000);
+    fixture.set_delay(0);
+    fixture.run_for_precisely(1_500);
+    exact(&mut fixture, b, INCR).unwrap();
+    assert!(fixture.status(b).peers.iter().any(|peer| peer.node == NodeId(c) && peer.outlier.is_some()));
+    fixture.hang_disk(a);
+    let call = begin(&mut fixture, b, KEY, INCR);
+    let (waited_ms, result) = time(&mut fixture, call);
+    assert!(waited_ms <= 1_000, "{waited_ms} simulated ms: {result:?}");
+}
+
+#[test]
 fn a_put_from_a_slow_clock_outlasts_an_undecided_conditional_write() {
     let (mut fixture, [a, b, c, _]) = cluster();
     let expiry = Some(Expiry::Never);

@@ -161,8 +161,7 @@ impl Delegate {
     /// Waits for as long as the owner that has the update responds to probes, and keeps up with the others.
     fn await_response(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) -> Step {
         if cx.now.monotonic >= self.doubts_at {
-            let is_slow = view.members.is_slow_among(owner, view.local_readers_of(&self.row))
-                && !view.members.responses.has_recovered(owner, cx.now.monotonic);
+            let is_slow = view.members.is_still_slow_among(cx, owner, view.local_readers_of(&self.row));
             if is_slow || view.members.has_been_silent(cx, owner, UNKNOWN_AFTER_MS) {
                 return self.give_up(cx, view);
             }
