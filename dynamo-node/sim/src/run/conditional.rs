@@ -132,7 +132,11 @@ impl Run {
             let Some(row) = self.conditional.keys.get(key).and_then(|key| key.row(&self.world)) else {
                 continue;
             };
-            if !self.is_updated(key, action, away)? {
+            let mut is_updated = self.is_updated(key, action, away)?;
+            if !is_updated && self.world.correct_isolated_clocks() {
+                is_updated = self.is_updated(key, action, away)?;
+            }
+            if !is_updated {
                 let when = if away.is_empty() { "after healing".to_owned() } else { self.without(away) };
                 return Err(self.violation(Check::Progress, format!("{row:?} cannot be updated {when}")));
             }

@@ -29,6 +29,9 @@ pub(crate) struct ClockErrors {
 /// A node adopts cluster time once its clock is this far off, and that estimate has an error of its own.
 const CORRECTION_MS: u64 = 1_000;
 
+/// No node takes two clocks to agree that are this far apart.
+const ISOLATED_MS: u64 = 10_000;
+
 /// The error of the clocks for which the rule on late writes allows (P22).
 pub(crate) const CLOCK_ERROR_US: u64 = 100_000;
 
@@ -100,6 +103,23 @@ impl World {
         let jump = (self.now_us, self.machine(position).clock.wall_offset_ms * 1_000);
         self.clock_errors.jumps.entry(position).or_default().push(jump);
         self.machine_mut(position).clock.wall_offset_ms += by_ms;
+    }
+
+    /// Sets the clocks right if no two members agree, since no node may then expire a value (P5). Returns whether it has.
+    pub(crate) fn correct_isolated_clocks(&mut self) -> bool {
+        let members = self.members_in(0);
+        let mut offsets_ms: Vec<i64> =
+            members.iter().map(|&member| self.machine(member).clock.wall_offset_ms).collect();
+        offsets_ms.sort_unstable();
+        let have_agreed = |[one, next]: &[i64; 2]| one.abs_diff(*next) <= ISOLATED_MS;
+        if offsets_ms.len() < 2 || offsets_ms.array_windows().any(have_agreed) {
+            return false;
+        }
+        for member in members {
+            self.jump_clock(member, -self.machine(member).clock.wall_offset_ms);
+        }
+        self.clock_errors.changes_us.push(self.now_us);
+        true
     }
 
     /// The first purge of a row that may have removed a value with this lifetime, by the clocks of all owners.
