@@ -25,13 +25,12 @@ fn shrink_disk(cluster: &mut Cluster, node: usize) {
 
 #[track_caller]
 fn eventually(lab: &Lab, line: &str) {
-    if !await_until(TIMEOUT, || lab.bash(line).code == 0) {
-        panic!(
-            "`{line}` fails: {:?}\n{:?}",
-            lab.bash(line),
-            lab.bash("dynamo-ctl doctor; dynamo-ctl op show")
-        );
-    }
+    assert!(
+        await_until(TIMEOUT, || lab.bash(line).code == 0),
+        "`{line}` fails: {:?}\n{:?}",
+        lab.bash(line),
+        lab.bash("dynamo-ctl doctor; dynamo-ctl op show")
+    );
 }
 
 #[test]
