@@ -93,6 +93,13 @@ impl Mutant {
                 options.client_workload.keys = 48;
             }
             Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => options.setup.disk_slowness = 30,
+            // Hints must outlast an exchange between their owners.
+            Self::SyncsDespiteHints => {
+                options.setup.nodes = 5;
+                options.setup.record_us = 100_000;
+                options.setup.config.handoff_window = 1;
+                options.client_workload.keys = 48;
+            }
             Self::ActorReused => {
                 options.setup.disk_slowness = 30;
                 options.client_workload.keys = 10;
