@@ -68,6 +68,10 @@ impl Window {
 
 /// `None` if the latest samples have enough requests, or none at all. An idle ring must not show an earlier load.
 fn longer_period_s(scene: &Scene<'_>) -> Option<u64> {
+    // Scripts expect all figures of an update to cover the same period.
+    if scene.is_complete() {
+        return None;
+    }
     let seconds = u64::from(scene.live().map(|sample| sample.seconds).max()?);
     let ranges = scene.live().flat_map(|sample| &sample.ranges);
     let requests = ranges.map(|range| range.gets.saturating_add(range.puts)).fold(0, u64::saturating_add);

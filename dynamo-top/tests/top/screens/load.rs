@@ -2,13 +2,14 @@
 
 use dynamo_top::app::Event;
 use dynamo_top::input::poller::Response;
+use dynamo_top::model::Model;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::wire::control::Report;
 use dynamo_types::wire::replication::ReplicationReport;
 use dynamo_types::wire::telemetry::{AnswerSample, RangeSample};
 
 use super::reports::{busy, press};
-use super::{assert_shows, model, play_with};
+use super::{assert_shows, play_with};
 use crate::fixture::{START_MS, address, empty, screen_of, until};
 
 #[test]
@@ -66,7 +67,7 @@ fn a_steady_hot_range_stands_out_at_a_low_request_rate() {
         let hot = sample.sequence.is_multiple_of(2).then_some(77);
         sample.ranges = others.chain(hot).map(get).collect();
     });
-    let ring = model(&app).ring;
+    let ring = Model::for_screen(&app, 60).ring;
     let spikes: Vec<u8> = ring.busiest.iter().filter(|busy| busy.is_spike).map(|busy| busy.range).collect();
     assert_eq!(spikes, [77]);
 }
