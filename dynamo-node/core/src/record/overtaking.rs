@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Entry, Item, Record};
 use crate::time::Timestamp;
-use crate::version::{Actor, Dot, Stamp, WAIT_MAX_MS};
+use crate::version::{Actor, Dot, Stamp};
 
 /// A write that has waited for [`LATE_MS`] or more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,12 +26,6 @@ impl Late {
     /// Whether a write of this time began so much later that it must stand.
     pub(crate) fn precedes(self, written: Timestamp) -> bool {
         written.0 > self.arrived.0.saturating_add(LATE_MS)
-    }
-
-    /// Whether a time is from a wrong clock, and cannot be that of a later write. Such a write had the same coordinator,
-    /// and so would have replaced it.
-    fn rules_out(self, written: Timestamp) -> bool {
-        self.has_no_removals && written.0 > self.arrived.0.saturating_add(self.age_ms + WAIT_MAX_MS)
     }
 
     /// Like [`Self::precedes`], for a stamp. Consensus dates its own back (rule P17).
@@ -76,8 +70,7 @@ impl Record {
     /// Whether the key has a write that began well after the late one.
     pub(crate) fn has_overtaken(&self, late: Late) -> bool {
         let written = self.clock.entries().map(|(_, at)| at);
-        let written = written.chain(self.typed.as_ref().map(|typed| typed.changed.wall));
-        written.filter(|&at| !late.rules_out(at)).any(|at| late.precedes(at))
+        written.chain(self.typed.as_ref().map(|typed| typed.changed.wall)).any(|at| late.precedes(at))
     }
 
     /// Whether such a write has replaced the whole value, so that the late one would have left no trace.

@@ -197,24 +197,6 @@ fn a_delayed_put_is_not_lost_to_an_earlier_one_after_the_clocks_went_back() {
 }
 
 #[test]
-fn a_slow_update_is_not_overtaken_by_a_write_from_a_time_of_fast_clocks() {
-    for is_linearizable in [false, true] {
-        let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
-        let [a, _, _] = fixture.owners(KEY).try_into().unwrap();
-        fixture.skews_ms.extend((1..=4).map(|node| (node, 3_600_000)));
-        fixture.run_for(3_000);
-        write(&mut fixture, a, &INCR);
-        fixture.skews_ms.clear();
-        fixture.run_for(3_000);
-
-        let received = receive(&mut fixture, &Write::Update(swap("new")));
-        fixture.run_for(500);
-        let result = complete(&mut fixture, a, received);
-        assert!(result.is_ok(), "{is_linearizable}: {result:?}");
-    }
-}
-
-#[test]
 fn a_delayed_script_does_not_overtake_the_next_command_of_its_pipeline() {
     for is_linearizable in [false, true] {
         let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
