@@ -1,5 +1,7 @@
 //! The figures on the screen match a known load.
 
+use std::collections::BTreeSet;
+
 use dynamo_top::app::Event;
 use dynamo_top::input::poller::Response;
 use dynamo_top::model::Model;
@@ -59,13 +61,14 @@ fn healthy_links_within_a_site_are_left_to_the_zones_pane() {
 
 #[test]
 fn a_steady_hot_range_stands_out_at_a_low_request_rate() {
-    // Range 77 gets six times the mean load, which in any five seconds could be chance.
+    // Range 77 gets five times the mean load, which in any five seconds could be chance.
     let mut app = empty();
     play_with(&mut app, 0..40, |sample| {
         let get = |range| RangeSample { range, gets: 1, puts: 0, read_bytes: 0, written_bytes: 0 };
         let others = (0..20).map(|index| u8::try_from((sample.sequence * 20 + index) % 256).unwrap());
-        let hot = sample.sequence.is_multiple_of(2).then_some(77);
-        sample.ranges = others.chain(hot).map(get).collect();
+        let hot = sample.sequence.is_multiple_of(3).then_some(77);
+        let ranges: BTreeSet<u8> = others.chain(hot).collect();
+        sample.ranges = ranges.into_iter().map(get).collect();
     });
     let ring = Model::for_screen(&app, 60).ring;
     let spikes: Vec<u8> = ring.busiest.iter().filter(|busy| busy.is_spike).map(|busy| busy.range).collect();
