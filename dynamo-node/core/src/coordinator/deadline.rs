@@ -22,10 +22,11 @@ pub(super) fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
 pub(super) fn start_clock(cx: &Context<'_>, view: View<'_>, request: &mut Request) {
     let timeout_max_ms = u32::try_from(cx.config.request_timeout_max_ms).unwrap_or(u32::MAX);
     request.timeout_ms = request.timeout_ms.min(timeout_max_ms);
-    // A script or transaction that loses to others reads again. Unless this node was impaired, that is only queueing.
+    // A script or transaction that loses to others reads again. Unless it has met a fault, that is only queueing.
     if let Verb::Update(update) = &request.verb
         && (update.reservation.is_some()
             || matches!(update.preconditions.as_slice(), [Precondition::OneOf(_)]))
+        && !request.options.has_failed_over
         && !view.members.schedule.was_impaired_since(cx, Arrival::of(cx, request).instant())
     {
         request.options.queued_ms = std::mem::take(&mut request.options.age_ms);

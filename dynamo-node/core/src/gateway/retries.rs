@@ -53,6 +53,11 @@ impl Retries {
         request
     }
 
+    /// Whether an update has waited for a fault, and not only for other requests (rule P22).
+    pub fn has_met_fault(&self) -> bool {
+        self.request.options.has_failed_over
+    }
+
     /// How the next attempt is admitted.
     pub fn intake(&self) -> Intake {
         match (self.is_relayed, self.is_pipelined) {
@@ -87,6 +92,9 @@ impl Retries {
                 return Next::Done(Err(failure));
             }
             self.unknown = Some(failure.clone());
+        }
+        if matches!(self.request.verb, Verb::Update(_)) && !matches!(failure, Failure::Busy { .. }) {
+            self.request.options.has_failed_over = true;
         }
         let may_relay =
             matches!(self.request.verb, Verb::Get(_) | Verb::Put(_) | Verb::Update(_)) && !self.is_relayed;

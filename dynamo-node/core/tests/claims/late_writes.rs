@@ -197,6 +197,22 @@ fn a_delayed_put_is_not_lost_to_an_earlier_one_after_the_clocks_went_back() {
 }
 
 #[test]
+fn a_script_that_waited_for_a_quorum_does_not_undo_a_later_delete() {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, false);
+    let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+    let mut commit = update(&fixture, vec![Operation::Put("old".into(), Expiry::Never)]);
+    commit.preconditions = vec![Version::of(&read(&mut fixture, a)).into()];
+    let commit = Request::new(RequestId(1), fixture.now_ms, TIMEOUT_MS, Verb::Update(commit));
+    let mut script = Received(Retries::new(commit), fixture.now_ms);
+    fixture.run_for(600);
+    write(&mut fixture, b, &set("new"));
+    write(&mut fixture, b, &DEL);
+    script.0.next(Err(Failure::QuorumNotMet { needed: 2, reached: 0, uncompared: 0 }), 4_000);
+    let result = complete(&mut fixture, a, script);
+    assert!(matches!(result, Err(Failure::Overtaken { .. })), "{result:?}");
+}
+
+#[test]
 fn a_delayed_script_does_not_overtake_the_next_command_of_its_pipeline() {
     for is_linearizable in [false, true] {
         let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);

@@ -52,11 +52,13 @@ pub(super) struct Arrival {
     pub(super) wall_us: u64,
     /// A version with a later stamp may really be older than the command.
     pub(super) is_uncertain: bool,
+    /// One of its steps was retried after a fault, so the others have not only queued.
+    pub(super) has_met_fault: bool,
 }
 
 impl Arrival {
     pub(super) fn now() -> Self {
-        Self { at: Instant::now(), wall_us: now_us(), is_uncertain: false }
+        Self { at: Instant::now(), wall_us: now_us(), is_uncertain: false, has_met_fault: false }
     }
 
     /// That of the current command. Work that belongs to no command arrives now.
@@ -78,6 +80,11 @@ impl Arrival {
         let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
         self.wall_us.saturating_add(micros(at - self.at)).saturating_sub(micros(self.at - at))
     }
+}
+
+/// Notes that a step of the current command has met a fault.
+pub(super) fn note_fault() {
+    _ = ARRIVAL.try_with(|current| current.set(Arrival { has_met_fault: true, ..current.get() }));
 }
 
 /// Ends a command that may have written any key, for a long time. The core stamps an old write later than its arrival
@@ -125,7 +132,7 @@ impl Timeline {
                 // The core stamps a write of that age later than its arrival (rule P5).
                 let follows_old_write = self.last_arrival.is_some_and(|last| now.at - last >= TIMEOUT);
                 let is_uncertain = follows_old_write || receipt.latest - at >= LATE;
-                Arrival { at, wall_us: end.wall_us_at(at), is_uncertain }
+                Arrival { at, wall_us: end.wall_us_at(at), is_uncertain, ..now }
             }
             _ => now,
         };
@@ -152,7 +159,7 @@ mod tests {
         let at = |ms| zero + Duration::from_millis(ms);
         let mut timeline = Timeline::default();
         let start = |(received_ms, started_ms)| {
-            let now = Arrival { at: at(started_ms), wall_us: started_ms * 1_000, is_uncertain: false };
+            let now = Arrival { at: at(started_ms), wall_us: started_ms * 1_000, ..Arrival::now() };
             timeline.start(Receipt::at(at(received_ms)), now).wall_us
         };
         commands.into_iter().map(start).collect()

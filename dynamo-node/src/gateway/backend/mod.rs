@@ -290,7 +290,9 @@ impl Backend {
             if let Verb::Put(put) = &request.verb { Some(Token::of(put.bucket, &put.key)) } else { None };
         request.timeout_ms = u32::try_from(left_ms()).unwrap_or(u32::MAX);
         if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) {
-            request.options.age_ms = Arrival::current().age_ms();
+            let arrival = Arrival::current();
+            request.options.age_ms = arrival.age_ms();
+            request.options.has_failed_over |= arrival.has_met_fault && token.is_none();
         }
         let id = request.id;
         let mut retries = Retries::new(request);
@@ -317,7 +319,11 @@ impl Backend {
             is_first = false;
             // The first request of a pipeline was alone when it began.
             retries.is_pipelined |= is_pipelined();
-            match retries.on_response(response, left_ms()) {
+            let next = retries.on_response(response, left_ms());
+            if retries.has_met_fault() {
+                super::arrival::note_fault();
+            }
+            match next {
                 Next::Done(result) => return result,
                 Next::Again(0) => {}
                 Next::Again(pause_ms) => sleep(Duration::from_millis(pause_ms)).await,

@@ -65,7 +65,8 @@ pub struct Options {
     pub confirms_metadata: bool,
     /// The sender can decode [sets and maps](super::types). Otherwise a get of one is refused, and a scan returns only its key.
     pub reads_collections: bool,
-    /// The sender has given up on a put's first coordinator, so the next one must not wait for that node again.
+    /// The sender has given up on a put's first coordinator, so the next one must not wait for that node again. For an
+    /// update, an earlier attempt has failed for another reason than load.
     pub has_failed_over: bool,
     /// How long ago a node first received the command, over all queues, hops and attempts. See [`LATE_MS`].
     #[serde(with = "InfoSince::<8>")]
