@@ -78,6 +78,8 @@ struct Slot {
     begun: Instant,
     /// Of those that set fields. A record does not show whether a field's number was set or incremented.
     fields_set: Instant,
+    /// Of all writes that have begun, also for the keys that had this slot before.
+    any: Instant,
 }
 
 impl Slot {
@@ -105,7 +107,20 @@ impl RecentWrites {
     pub(super) fn put_began(&mut self, row: &Row, arrival: Arrival) {
         if let Some(slot) = self.claim(row) {
             slot.begun = slot.begun.max(arrival.began());
+            slot.any = slot.any.max(arrival.instant());
         }
+    }
+
+    /// Notes a write that takes the turn of an update. It evicts no other key.
+    pub(super) fn write_began(&mut self, row: &Row, arrival: Arrival) {
+        if let Some(slot) = self.slots().get_mut(position_of(row).0) {
+            slot.any = slot.any.max(arrival.instant());
+        }
+    }
+
+    /// Whether it is certain that no write has arrived well after this one.
+    pub(super) fn is_last(&self, row: &Row, arrival: Arrival) -> bool {
+        self.0.get(position_of(row).0).is_none_or(|slot| slot.any <= arrival.cutoff())
     }
 
     pub(super) fn update_began(&mut self, row: &Row, update: &Update, arrival: Arrival) {
@@ -160,14 +175,18 @@ impl RecentWrites {
         self.0.get(at).filter(|slot| slot.key == key)
     }
 
-    fn claim(&mut self, row: &Row) -> Option<&mut Slot> {
+    fn slots(&mut self) -> &mut [Slot] {
         if self.0.is_empty() {
             self.0 = vec![Slot::default(); SLOTS];
         }
+        &mut self.0
+    }
+
+    fn claim(&mut self, row: &Row) -> Option<&mut Slot> {
         let (at, key) = position_of(row);
-        let slot = self.0.get_mut(at)?;
+        let slot = self.slots().get_mut(at)?;
         if slot.key != key {
-            *slot = Slot { key, ..Slot::default() };
+            *slot = Slot { key, any: slot.any, ..Slot::default() };
         }
         Some(slot)
     }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Entry, Item, Record};
 use crate::time::Timestamp;
-use crate::version::{Actor, Dot, Stamp};
+use crate::version::{Actor, Dot, Stamp, WAIT_MAX_MS};
 
 /// A write that has waited for [`LATE_MS`] or more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,16 +16,29 @@ pub struct Late {
     age_ms: u64,
     /// Whether its coordinator knows that nothing was removed from the key meanwhile. A record does not show that.
     pub(crate) has_no_removals: bool,
+    /// Whether no later write of any kind has reached its coordinator.
+    pub(crate) is_last: bool,
 }
 
 impl Late {
     pub(crate) fn new(now: Timestamp, age_ms: u64) -> Self {
-        Self { arrived: Timestamp(now.0.saturating_sub(age_ms)), age_ms, has_no_removals: false }
+        Self {
+            arrived: Timestamp(now.0.saturating_sub(age_ms)),
+            age_ms,
+            has_no_removals: false,
+            is_last: false,
+        }
     }
 
     /// Whether a write of this time began so much later that it must stand.
     pub(crate) fn precedes(self, written: Timestamp) -> bool {
         written.0 > self.arrived.0.saturating_add(LATE_MS)
+    }
+
+    /// Whether a time is from a clock that was once wrong. It would otherwise refuse the key's slow updates until then.
+    fn rules_out(self, written: Timestamp) -> bool {
+        let is_implausible = written.0 > self.arrived.0.saturating_add(self.age_ms + WAIT_MAX_MS);
+        is_implausible && self.has_no_removals && self.is_last
     }
 
     /// Like [`Self::precedes`], for a stamp. Consensus dates its own back (rule P17).
@@ -70,7 +83,8 @@ impl Record {
     /// Whether the key has a write that began well after the late one.
     pub(crate) fn has_overtaken(&self, late: Late) -> bool {
         let written = self.clock.entries().map(|(_, at)| at);
-        written.chain(self.typed.as_ref().map(|typed| typed.changed.wall)).any(|at| late.precedes(at))
+        let written = written.chain(self.typed.as_ref().map(|typed| typed.changed.wall));
+        written.filter(|&at| !late.rules_out(at)).any(|at| late.precedes(at))
     }
 
     /// Whether such a write has replaced the whole value, so that the late one would have left no trace.

@@ -8,7 +8,8 @@ use super::{Actor, Dot};
 use crate::collections::small::SmallMap;
 use crate::time::Timestamp;
 
-const WAIT_MAX_MS: u64 = 60_000;
+/// No request waits longer.
+pub(crate) const WAIT_MAX_MS: u64 = 60_000;
 
 /// The causal order of two clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

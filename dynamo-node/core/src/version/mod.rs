@@ -14,6 +14,7 @@ pub mod stamp;
 pub(crate) mod superseded;
 
 pub use actor::Actor;
+pub(crate) use clock::WAIT_MAX_MS;
 pub use clock::{Order, VectorClock};
 pub use dot::Dot;
 pub use stamp::Stamp;

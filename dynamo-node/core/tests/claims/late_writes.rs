@@ -197,6 +197,25 @@ fn a_delayed_put_is_not_lost_to_an_earlier_one_after_the_clocks_went_back() {
 }
 
 #[test]
+fn a_slow_update_is_not_overtaken_by_a_write_from_a_time_of_fast_clocks() {
+    for (is_linearizable, is_followed) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
+        let [a, _, _] = fixture.owners(KEY).try_into().unwrap();
+        let received = is_followed.then(|| receive(&mut fixture, &Write::Update(swap("new"))));
+        fixture.skews_ms.extend((1..=4).map(|node| (node, 3_600_000)));
+        fixture.run_for(1_500);
+        write(&mut fixture, a, &INCR);
+        fixture.skews_ms.clear();
+        fixture.run_for(1_500);
+
+        let received = received.unwrap_or_else(|| receive(&mut fixture, &Write::Update(swap("new"))));
+        fixture.run_for(500);
+        let result = complete(&mut fixture, a, received);
+        assert_eq!(result.is_ok(), !is_followed, "{is_linearizable}: {result:?}");
+    }
+}
+
+#[test]
 fn a_script_that_waited_for_a_quorum_does_not_undo_a_later_delete() {
     let mut fixture = with_bucket(ConflictPolicy::Lww, false);
     let [a, b, _] = fixture.owners(KEY).try_into().unwrap();

@@ -116,6 +116,9 @@ fn rows_in<'a, T>(
 impl Coordinator {
     /// Starts or queues an update, or any request in a linearizable bucket.
     pub(super) fn order_update(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiter: Waiter) {
+        if waiter.may_write() {
+            self.recent_writes.write_began(&row, waiter.arrival());
+        }
         if let Some(update) = waiter.update() {
             self.recent_writes.update_began(&row, update, waiter.arrival());
         }
@@ -168,6 +171,7 @@ impl Coordinator {
                 forced_at: self.order.forced_at(view, row),
                 is_unbroken: self.order.is_held_since(view, row, waiter.arrival().cutoff())
                     && !self.recent_writes.has_later_write(row, waiter.arrival()),
+                is_last: self.recent_writes.is_last(row, waiter.arrival()),
             };
         }
         self.enqueue(cx, view, row.clone(), waiters);

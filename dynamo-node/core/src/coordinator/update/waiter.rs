@@ -48,6 +48,8 @@ pub(in crate::coordinator) struct Mandate {
     pub(in crate::coordinator) forced_at: Option<Instant>,
     /// Whether this node has coordinated all writes that could have overtaken the request.
     pub(in crate::coordinator) is_unbroken: bool,
+    /// Whether no later write has reached this node.
+    pub(in crate::coordinator) is_last: bool,
     /// Whether the tenure is so new that a put of the former coordinator may still be retried.
     pub(in crate::coordinator) is_new: bool,
 }
@@ -180,6 +182,14 @@ impl Waiter {
         if let Task::Update(update) = &self.task { Some(update) } else { None }
     }
 
+    pub(in crate::coordinator) fn may_write(&self) -> bool {
+        match &self.task {
+            Task::Get => false,
+            Task::Put(_) => true,
+            Task::Update(update) => update.may_write(),
+        }
+    }
+
     pub(in crate::coordinator) fn arrival(&self) -> Arrival {
         self.identity.arrival
     }
@@ -194,6 +204,7 @@ impl Waiter {
         let mut late = self.arrival().late(cx, now)?;
         // A later removal by this node would have kept the request from its turn.
         late.has_no_removals = self.mandate.is_unbroken;
+        late.is_last = self.mandate.is_last;
         Some(late)
     }
 
