@@ -52,8 +52,9 @@ impl World {
         let since_us = |since_ms: Option<u64>| since_ms.map_or(0, |ms| ms.saturating_sub(EPOCH_MS) * 1_000);
         // The times come from the nodes' clocks.
         let skew_us = self.skew().ms_at(self.now_us).saturating_mul(1_000);
-        let lost: Vec<&DurableWrite> =
-            gone.iter().filter(|write| !self.may_escape_sync(state, write)).collect();
+        let is_its_loss =
+            |write: &&DurableWrite| !self.may_escape_sync(state, write) && !self.was_corrupted(write);
+        let lost: Vec<&DurableWrite> = gone.iter().filter(is_its_loss).collect();
         let is_outside = |write: &&&DurableWrite| {
             let period = risk.period_of(state.partitions.of(write.row.token()));
             period.is_none_or(|period| write.at_us.saturating_add(skew_us) < since_us(period.since_ms))
@@ -75,6 +76,12 @@ impl World {
         self.coverage.add("write preceded a forced commit", self.warnings.writes.len() as u64);
         self.coverage.add("write lay in a period at risk", at_risk as u64);
         self.coverage.add("write lost in a period at risk", lost.len() as u64);
+    }
+
+    /// Whether the surviving nodes have lost as many copies as had acknowledged a write. The commit is not to blame then.
+    fn was_corrupted(&self, write: &DurableWrite) -> bool {
+        let has_lost = |&at: &usize| !self.machine(at).was_lost && self.has_lost(at, &write.row);
+        (0..self.machines.len()).filter(has_lost).count() >= write.replicas.into()
     }
 
     /// Whether a disk's lack of a write proves nothing, or the write had fewer copies than any setting gives.
