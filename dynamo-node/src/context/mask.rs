@@ -74,6 +74,9 @@ impl Mask {
             Report::Load(load) => load.keys.iter_mut().for_each(|hot| mask_start(&mut hot.key, hot.token)),
             Report::Telemetry(page) => page.samples.retain_mut(mask_sample),
             Report::SlowLog(page) => page.entries.iter_mut().for_each(|entry| self.mask_slow(entry)),
+            Report::Evidence(evidence) => {
+                evidence.requests.iter_mut().for_each(|sampled| self.mask_slow(&mut sampled.request));
+            }
             // Many messages quote a key.
             Report::Clients(clients) => clients.errors.iter_mut().for_each(|errors| errors.message = None),
             _ => {}

@@ -28,6 +28,7 @@ use crate::diagnostics::failed_tasks::Failing;
 use crate::observe::backups::Backups;
 use crate::observe::clients::Clients;
 use crate::observe::lifecycle::Lifecycle;
+use crate::observe::readings::Readings;
 use crate::observe::usage::UsageService;
 use crate::record_memory::RecordMemory;
 
@@ -65,6 +66,7 @@ pub(crate) struct ServerContext {
     pub(crate) pauses: Arc<Pauses>,
     pub(crate) auditor: Auditor,
     pub(crate) clients: Arc<Clients>,
+    pub(crate) readings: Arc<Readings>,
     pub(crate) backups: Backups,
     pub(crate) configuration: watch::Sender<ConfigurationReport>,
     /// Checks take turns: they bind the same ports, and a hung disk must not hold a thread for each.
@@ -95,6 +97,7 @@ impl ServerContext {
             is_stopping: AtomicBool::new(false),
             lifecycle: Arc::new(Lifecycle::new()),
             pauses: Pauses::new(),
+            readings: Arc::default(),
             backups: Backups::default(),
             configuration: watch::Sender::default(),
             start_check: OnceLock::new(),

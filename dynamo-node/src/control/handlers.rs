@@ -12,6 +12,9 @@ use dynamo_types::wire::balance::LoadReport;
 use dynamo_types::wire::control::{Query, QueryResult, Report};
 use tokio::task::spawn_blocking;
 
+use dynamo_types::wire::evidence::Evidence;
+use std::thread::available_parallelism;
+
 use super::{PendingCommand, Turn};
 use crate::audit::{Auditor, Caller};
 use crate::context::ServerContext;
@@ -28,6 +31,7 @@ pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
     match query {
         Query::Clients => to.send(&Ok(Report::Clients(server.clients.report()))),
         Query::Service { seconds } => to.send(&Ok(Report::Service(server.clients.service(*seconds)))),
+        Query::Evidence(()) => to.send(&Ok(Report::Evidence(Box::new(evidence(server))))),
         Query::SlowLog(query) => to.send(&Ok(Report::SlowLog(server.clients.slow_log.page(query)))),
         Query::Renewal => to.send(
             &server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),
@@ -37,6 +41,17 @@ pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
         &Query::Audit { after, limit } => read_audit(server, to, move |auditor| auditor.read(after, limit)),
         Query::AuditTail => read_audit(server, to, Auditor::tail),
         _ => to.send(&Err(unsupported())),
+    }
+}
+
+fn evidence(server: &ServerContext) -> Evidence {
+    let configuration = server.configuration.borrow().clone();
+    let chosen = configuration.settings.into_iter().filter(|it| !it.is_default && !it.is_per_node);
+    Evidence {
+        readings: server.readings.report(),
+        cores: available_parallelism().map_or(1, |cores| cores.get().try_into().unwrap_or(u32::MAX)),
+        settings: chosen.map(|setting| (setting.name, setting.value)).collect(),
+        ..server.clients.evidence()
     }
 }
 

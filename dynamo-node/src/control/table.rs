@@ -67,9 +67,11 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         Query::BucketUsage | Query::PartitionUsage(_) | Query::LargestKeys(_) => (All, DaemonUntilLeft),
         // The response is a public key, and only an administrator can install a certificate for it.
         Query::Renewal => (AdminOrOperator("renewing a certificate"), Connection),
-        Query::Clients | Query::Service { .. } | Query::SlowLog(_) | Query::StartCheck => {
-            (NotClient("status"), Connection)
-        }
+        Query::Clients
+        | Query::Service { .. }
+        | Query::Evidence(())
+        | Query::SlowLog(_)
+        | Query::StartCheck => (NotClient("status"), Connection),
         Query::Background | Query::Conditional | Query::Load { .. } => (NotClient("status"), DaemonUntilLeft),
         Query::Node | Query::Configuration => (NotClient("status"), Daemon),
         Query::Telemetry(_) => (NotClient("telemetry"), Daemon),

@@ -30,7 +30,7 @@ pub(crate) struct Observations {
     /// `None` unless the node is a member.
     pub(crate) background: Option<BackgroundStatus>,
     pub(crate) usage: Arc<UsageReport>,
-    clients: Arc<Clients>,
+    pub(crate) clients: Arc<Clients>,
 }
 
 impl Archiver {

@@ -7,6 +7,7 @@
 //! | `descriptors` | the share of the open file limit that sockets may use |
 //! | `clients` | per-client accounting, rate limits and the slow log |
 //! | `process` | memory and file descriptors |
+//! | `readings` | five minutes of resource use |
 //! | `backups` | completed backups, as tools report them |
 //! | `incidents` | recent incidents and peer outages |
 //! | `usage` | keys and bytes per bucket, and quotas |
@@ -27,5 +28,6 @@ pub(crate) mod lifecycle;
 mod metrics;
 pub(crate) mod process;
 mod prometheus;
+pub(crate) mod readings;
 pub mod telemetry;
 pub(crate) mod usage;

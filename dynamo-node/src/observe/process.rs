@@ -8,7 +8,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Instant;
 
 use dynamo_types::wire::node::{NodeReport, ProcessUsage};
-use procfs_core::process::{Io, Stat};
+use procfs_core::process::{Io, Schedstat, Stat};
 use procfs_core::{FromRead, ProcessCGroup, ProcessCGroups};
 use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
@@ -71,6 +71,13 @@ pub(super) fn totals() -> ProcessUsage {
     usage.disk_read_bytes = io.map(|io| io.read_bytes);
     usage.disk_write_bytes = io.map(|io| io.write_bytes);
     usage
+}
+
+/// How often the threads have run, and how many microseconds they have waited for a processor.
+pub(super) fn scheduling() -> (u64, u64) {
+    let threads = fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let stats = threads.filter_map(|thread| Schedstat::from_file(thread.path().join("schedstat")).ok());
+    stats.fold((0, 0), |(runs, delay_us), stat| (runs + stat.pcount, delay_us + stat.run_delay / 1_000))
 }
 
 fn per_second(readings: &VecDeque<(Instant, ProcessUsage)>) -> ProcessUsage {

@@ -1,5 +1,6 @@
 //! Adds what only the daemon knows to the core's reports, and feeds telemetry.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_types::wire::control::Report;
@@ -132,9 +133,12 @@ impl Runtime {
             envelopes_dropped: self.peers.dropped(),
             stored: self.stored(),
         };
+        let readings = Arc::clone(&self.server.readings);
+        let syncs = self.store.syncs();
         self.archiver.run(move |state| {
             process::sample();
             observed.status.memory_bytes = process::resident_bytes();
+            readings.observe(&observed.status, syncs, &state.clients);
             state.report = observed.status.clone();
             state.background = background;
             state.usage = usage;

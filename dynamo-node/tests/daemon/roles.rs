@@ -49,6 +49,7 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 11] {
         Query::Background,
         Query::Conditional,
         Query::Service { seconds: 60 },
+        Query::Evidence(()),
         Query::Clients,
         Query::SlowLog(SlowLogQuery::default()),
         plan(Some(1)),

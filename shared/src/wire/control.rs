@@ -16,6 +16,7 @@ use super::clients::ClientsReport;
 use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
 use super::conflict::{ConflictsAsked, ConflictsPage};
+use super::evidence::Evidence;
 use super::hint::HintsView;
 use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest};
 use super::operation::Transfer;
@@ -157,6 +158,8 @@ pub enum Query {
     PurgeEpochs(#[serde(with = "MessageSince::<8>")] ()),
     /// The acknowledged writes that would be at risk if these members were lost.
     LossRisk(#[serde(with = "MessageSince::<8>")] Vec<NodeId>),
+    /// A sample of the node's recent requests, and the history of its resources.
+    Evidence(#[serde(with = "MessageSince::<8>")] ()),
 }
 
 /// The result of a [`Query`].
@@ -243,6 +246,8 @@ pub enum Report {
     PurgeEpochs(#[serde(with = "MessageSince::<8>")] Vec<u64>),
     /// The response to [`Query::LossRisk`].
     LossRisk(#[serde(with = "MessageSince::<8>")] Option<LossRisk>),
+    /// The response to [`Query::Evidence`].
+    Evidence(#[serde(with = "MessageSince::<8>")] Box<Evidence>),
 }
 
 /// The response to a [`Query`].
@@ -277,7 +282,7 @@ from_report! { |contents| contents;
 from_report! { |boxed| *boxed;
     Node | Status: NodeReport, Plan: Plan, Map: ClusterMap, Cluster: ClusterView, Ring: RingView,
     Telemetry: Page, Conflicts: ConflictsPage, Repair: RepairStatus, Quarantine: QuarantinePage,
-    Hints: HintsView,
+    Hints: HintsView, Evidence: Evidence,
 }
 
 impl FromReport for Report {

@@ -16,6 +16,7 @@ pub mod conditional;
 pub mod conflict;
 pub mod control;
 pub mod envelope;
+pub mod evidence;
 pub mod frame;
 pub mod hint;
 pub mod inspect;

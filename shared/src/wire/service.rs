@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::protocol::InfoSince;
 use super::telemetry::{OperationSample, Sample};
 
 /// The Dynamo paper's target is that 99.9% of requests succeed within this time.
@@ -74,6 +75,9 @@ pub struct ServiceReport {
     pub present_reads: Outcomes,
     /// The writes of those seconds.
     pub present_writes: Outcomes,
+    /// The length of the longest of the `stalls`.
+    #[serde(default, with = "InfoSince::<8>")]
+    pub longest_stall_ms: u64,
 }
 
 impl ServiceReport {
@@ -100,6 +104,7 @@ impl ServiceReport {
         self.present_reads.absorb(&other.present_reads);
         self.present_writes.absorb(&other.present_writes);
         self.stalls = self.stalls.saturating_add(other.stalls);
+        self.longest_stall_ms = self.longest_stall_ms.max(other.longest_stall_ms);
         self.refused_connections = self.refused_connections.saturating_add(other.refused_connections);
         self.calm_ms = self.calm_ms.into_iter().chain(other.calm_ms).min();
     }

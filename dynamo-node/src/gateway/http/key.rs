@@ -27,6 +27,7 @@ use super::upload::Upload;
 use super::{Call, conditional, watch};
 use crate::gateway::access::Access;
 use crate::gateway::backend::Found;
+use crate::observe::clients::Steps;
 
 const EXPIRES: HeaderName = HeaderName::from_static("dynamo-expires-ms");
 
@@ -117,6 +118,7 @@ async fn await_change(
     let mut first = None;
     loop {
         // A shared poll may predate this request, so the response always comes from a fresh read.
+        Steps::restart();
         let got = call.backend.poll(get.clone()).await?;
         let tag = Version::of(&got);
         let is_known = if headers.contains_key(IF_NONE_MATCH) {

@@ -59,7 +59,7 @@ pub(super) use self::watch::Watches;
 use super::access::{Access, Auth, Caller};
 use super::backend::{Backend, Bucket};
 use super::memory::{CHECK_INTERVAL, EVICTED};
-use crate::observe::clients::{ErrorKey, RequestKind};
+use crate::observe::clients::{Command, ErrorKey, RequestKind, Steps};
 
 const OPENAPI: &str = include_str!("openapi.json");
 
@@ -181,21 +181,15 @@ async fn respond(
         let meter = Arc::clone(&caller.meter);
         let uri = request.uri().clone();
         let kind = kind_of(request.method(), uri.path());
-        let response = match admit(&backend, caller, request.headers()).await {
-            Ok(caller) => match caller.charge(&backend, 1) {
-                Ok(()) => Box::pin(route(&backend, caller, request, hung_up))
-                    .await
-                    .unwrap_or_else(Problem::into_response),
-                Err(limited) => render::rate_limited(&limited),
-            },
-            Err(failure) => with_header(refusal(failure), CONNECTION, "close"),
-        };
+        let (response, steps) = Steps::of(answer(&backend, caller, request, hung_up)).await;
         let bucket = || backend.clients().bucket_id(uri.path().split('/').nth(3)?);
         let failed = response.extensions().get();
         meter
             .count(1, failed.map(|Failed(code, detail)| ErrorKey::new(*code, bucket()).with_message(detail)));
-        if let (Some(kind), Some(Failed(code, _))) = (kind, failed) {
-            meter.count_error(kind, *code);
+        let error = failed.map(|Failed(code, _)| *code);
+        // The time of an upload is its client's. A bulk request has no steps, since its lines count by themselves.
+        if let Some((name, took)) = steps.summary().or(error.map(|_| ("request", Duration::ZERO))) {
+            meter.count_command(&Command { name, kind, took, error, steps: &steps });
         }
         backend.clients().http_response(response.status().as_u16());
         // A load balancer can move only a new connection to another node.
@@ -206,6 +200,24 @@ async fn respond(
         }
     };
     Ok(with_header(with_header(response, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
+}
+
+async fn answer(
+    backend: &Arc<Backend>,
+    caller: Caller,
+    request: Request<Incoming>,
+    hung_up: impl Future<Output = ()>,
+) -> HttpResponse {
+    let caller = match admit(backend, caller, request.headers()).await {
+        Ok(caller) => caller,
+        Err(failure) => return with_header(refusal(failure), CONNECTION, "close"),
+    };
+    match caller.charge(backend, 1) {
+        Ok(()) => {
+            Box::pin(route(backend, caller, request, hung_up)).await.unwrap_or_else(Problem::into_response)
+        }
+        Err(limited) => render::rate_limited(&limited),
+    }
 }
 
 /// `None` unless the request reads or writes keys by name.

@@ -11,7 +11,7 @@ use super::database::Database;
 use super::decoder::Request;
 use super::session::Session;
 use super::table::{COMMANDS, Run, known_name};
-use crate::observe::clients::{ErrorKey, RequestKind};
+use crate::observe::clients::{Command, ErrorKey, RequestKind, Steps};
 
 /// Libraries and monitoring tools try these, and carry on after an error.
 const PROBES: &str =
@@ -68,6 +68,7 @@ pub(super) struct Running {
     cost: u32,
     /// `None` while it waits for earlier commands.
     began: Option<Instant>,
+    pub(super) steps: Steps,
 }
 
 impl Running {
@@ -86,6 +87,7 @@ impl Running {
             is_queued: session.transaction.is_some() && request.command.is_ok(),
             cost: cost(request),
             began: None,
+            steps: Steps::default(),
         }
     }
 
@@ -120,10 +122,13 @@ impl Running {
         if let Some(command) = self.index.and_then(|index| stats.by_command.get(index)) {
             command.record(elapsed, self.is_rejected, outcome.is_err());
         }
-        if let Some(kind) = self.kind() {
-            let code = first_error(self.name, outcome).and_then(|error| error.code);
-            self.database.caller.meter.count_command(kind, elapsed, code);
-        }
+        self.database.caller.meter.count_command(&Command {
+            name: self.name,
+            kind: self.kind(),
+            took: elapsed,
+            error: first_error(self.name, outcome).and_then(|error| error.code),
+            steps: &self.steps,
+        });
         let error = first_error(self.name, outcome).and_then(|error| {
             stats.errors.fetch_add(1, Relaxed);
             let is_probe = error.prefix != Prefix::WrongPass && find(PROBES, self.name.as_bytes()).is_some();

@@ -18,6 +18,7 @@ use super::reads::{ReadRun, SharedFetch};
 use super::route::Mode;
 use crate::gateway::backend::{Bucket, DEADLINE, TIMEOUT};
 use crate::gateway::memory::Job;
+use crate::observe::clients::Steps;
 
 pub(super) struct Task {
     pub(super) work: Work,
@@ -72,7 +73,8 @@ impl Work {
 impl Job<Outcome> for Task {
     async fn run(mut self) -> Outcome {
         self.running.begin();
-        let outcome = self.work.run().await;
+        let (outcome, steps) = Steps::of(self.work.run()).await;
+        self.running.steps.absorb(steps);
         self.running.end(&outcome);
         outcome
     }
@@ -90,7 +92,12 @@ impl Job<Outcome> for Task {
         for task in &mut batch {
             task.running.begin();
         }
-        let mut outcomes = shared.await.into_iter().flatten();
+        let (outcomes, steps) = Steps::of(shared).await;
+        let share = steps.share(batch.len());
+        for task in &mut batch {
+            task.running.steps.absorb(share.clone());
+        }
+        let mut outcomes = outcomes.into_iter().flatten();
         let rest = |Self { work, running }| Self {
             work: outcomes.next().map_or_else(|| Work::Alone(work.run().boxed()), Work::Done),
             running,

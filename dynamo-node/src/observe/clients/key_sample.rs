@@ -16,6 +16,8 @@ use super::{Clients, lock};
 /// A prime, so that the clock's resolution does not bias the sample.
 const ONE_IN: u32 = 17;
 
+const KEY_BYTES_MAX: usize = 128;
+
 const SAMPLES_MAX: usize = 1_024;
 
 /// How many keys are reported, and how many clients of each.
@@ -30,6 +32,11 @@ pub(super) struct Sampled {
     pub(super) token: Token,
     pub(super) key: Bytes,
     pub(super) client: ClientId,
+}
+
+/// The start of a key, for samples and the slow log. It is a copy, because the key would keep its whole network frame alive.
+pub(super) fn truncated(key: &[u8]) -> Bytes {
+    Bytes::copy_from_slice(key.get(..KEY_BYTES_MAX).unwrap_or(key))
 }
 
 /// The last digits of a latency are random, and need no shared state.

@@ -4,17 +4,20 @@
 //! |---|---|
 //! | `meter` | the counters of one connection |
 //! | `operation` | times one read or write |
+//! | `command` | counts a whole command, which may have several of those |
 //! | `work` | estimates what a request costs |
 //! | `ledger`, `top`, `window`, `counts` | the node's bounded totals |
 //! | `report`, `metrics` | the same for tools and for Prometheus |
 //! | `service` | how many requests succeeded in time |
 //! | `key_sample` | the clients of hot keys |
+//! | `request_sample` | some of the recent commands, for comparison |
 //! | `slow_log` | the slow requests |
 //! | `tokens` | rate limits, and the names of revoked tokens |
 //!
 //! A request locks only its own connection's tally. Tallies move to the ledger once a second, before a report,
 //! and when their connection closes. The lock order is connections, tally, ledger.
 
+mod command;
 mod counts;
 mod key_sample;
 mod ledger;
@@ -22,6 +25,7 @@ mod meter;
 mod metrics;
 mod operation;
 mod report;
+mod request_sample;
 mod service;
 pub(crate) mod slow_log;
 #[cfg(test)]
@@ -44,10 +48,12 @@ use dynamo_types::id::{BucketId, Name};
 use dynamo_types::wire::clients::{Credential, Port};
 use tokio::sync::watch;
 
+pub(crate) use self::command::{Command, Steps};
 use self::key_sample::KeySample;
 use self::ledger::Ledger;
 pub(crate) use self::meter::{ErrorKey, Meter, RedisSession, Tally};
 pub(crate) use self::operation::Operation;
+use self::request_sample::RequestSample;
 pub(crate) use self::service::RequestKind;
 use self::slow_log::SlowLog;
 use self::tokens::Tokens;
@@ -71,6 +77,9 @@ pub(crate) struct Clients {
     connections_max: AtomicUsize,
     ledger: Mutex<Ledger>,
     key_sample: Mutex<KeySample>,
+    request_sample: RequestSample,
+    /// Since the last reading of the node's resources.
+    longest_stall_us: AtomicU64,
     /// Indexed by status code.
     http_responses: Vec<AtomicU64>,
 }
@@ -93,6 +102,8 @@ impl Clients {
             connections_max: AtomicUsize::new(usize::MAX),
             ledger: Mutex::default(),
             key_sample: Mutex::default(),
+            request_sample: RequestSample::new(Instant::now()),
+            longest_stall_us: AtomicU64::new(0),
             http_responses: (0..600).map(|_| AtomicU64::new(0)).collect(),
         };
         clients.listens_on(Port::Quic);
@@ -113,6 +124,7 @@ impl Clients {
                 Ok(()) = metadata.changed() => self.adopt_tokens(),
             }
             self.pulse(began.elapsed());
+            self.request_sample.advance(Instant::now());
         }
     }
 

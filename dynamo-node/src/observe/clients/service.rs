@@ -1,10 +1,12 @@
 //! The outcomes of the node's own requests, by second, for as long as telemetry is kept.
 
 use std::collections::VecDeque;
-use std::time::Duration;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
 
 use dynamo_types::error::ErrorCode;
-use dynamo_types::wire::service::{Outcomes, PRESENT_SECONDS, ServiceReport, TARGET_US};
+use dynamo_types::wire::evidence::Evidence;
+use dynamo_types::wire::service::{Outcomes, PRESENT_SECONDS, ServiceReport, TARGET_US, WINDOW_SECONDS};
 use dynamo_types::wire::telemetry::Resolution;
 
 use super::window::Moment;
@@ -117,21 +119,30 @@ impl Clients {
 
     /// Records the time between two pulses. A stall begins, on average, halfway between them.
     pub(super) fn pulse(&self, gap: Duration) {
-        if gap >= Duration::from_micros(TARGET_US) + PULSE / 2 {
-            let stall = ServiceReport { stalls: 1, ..ServiceReport::default() };
+        let stall_us = u64::try_from(gap.saturating_sub(PULSE / 2).as_micros()).unwrap_or(u64::MAX);
+        if stall_us >= TARGET_US {
+            let stall =
+                ServiceReport { stalls: 1, longest_stall_ms: stall_us / 1_000, ..ServiceReport::default() };
             lock(&self.ledger).service.add(&stall, self.now());
         }
+        // A punctual pulse must read as no stall, so a short one counts only from the time when the pulse was due.
+        let overdue_us = u64::try_from(gap.saturating_sub(PULSE).as_micros()).unwrap_or(u64::MAX);
+        self.longest_stall_us.fetch_max(if gap >= 2 * PULSE { stall_us } else { overdue_us }, Relaxed);
+    }
+
+    pub(in crate::observe) fn take_longest_stall_us(&self) -> u64 {
+        self.longest_stall_us.swap(0, Relaxed)
+    }
+
+    /// The part of the response to `Query::Evidence` that is about requests.
+    pub(crate) fn evidence(&self) -> Evidence {
+        let (requests, window_ms) = self.request_sample.report(Instant::now());
+        Evidence { window_ms, requests, service: self.service(WINDOW_SECONDS), ..Evidence::default() }
     }
 }
 
 impl Meter {
-    /// Counts a Redis command once, however many reads and writes it has made.
-    pub(crate) fn count_command(&self, kind: RequestKind, took: Duration, error: Option<ErrorCode>) {
-        let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-        kind.count(&mut self.tally().service, took_us, error);
-    }
-
-    /// Counts an HTTP request that ended with an error. Its operations count the answers, since a long poll is not late.
+    /// Counts a line of a bulk request that ended with an error. Its operation counts an answer.
     pub(crate) fn count_error(&self, kind: RequestKind, code: ErrorCode) {
         if is_failure(code) {
             kind.count(&mut self.tally().service, 0, Some(code));

@@ -11,7 +11,7 @@ use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::update::Contents;
 
 /// Parsing and answering, even if the request is refused.
-const REQUEST_US: u64 = 5;
+pub(super) const REQUEST_US: u64 = 5;
 const READ_US: u64 = 25;
 const WRITE_US: u64 = 100;
 /// A page of a listing, without its rows.
