@@ -7,6 +7,7 @@ use dynamo_ops::findings::background::Activity;
 use dynamo_ops::health::sites::Sites;
 use dynamo_types::id::BucketId;
 use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::cluster::NodeView;
 use dynamo_types::wire::control::{FromReport, Query};
 use dynamo_types::wire::replication::ReplicationReport;
 use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
@@ -50,10 +51,17 @@ impl Members {
 
     /// The background work of the members that report it.
     pub async fn activities(&self) -> Vec<Activity> {
-        let observer = self.observer.clone().with_timeout(PROGRESS_TIMEOUT);
+        let answers = self.ask_responsive(&Query::Background).await;
+        Activity::summarise(&answers.into_iter().map(|(_, status)| status).collect::<Vec<_>>())
+    }
+
+    /// The reports of the members that respond promptly, for details that a command can do without.
+    pub async fn ask_responsive<T: FromReport>(&self, query: &Query) -> Vec<(&NodeView, T)> {
+        let observer = &self.observer.clone().with_timeout(PROGRESS_TIMEOUT);
         let up = self.members().filter(|node| node.liveness != Some(Liveness::Down));
-        let answers = join_all(up.map(|node| observer.fetch(node.address, &Query::Background))).await;
-        Activity::summarise(&answers.into_iter().flatten().collect::<Vec<_>>())
+        let asked =
+            up.map(|node| async move { Some((node, observer.fetch(node.address, query).await.ok()?)) });
+        join_all(asked).await.into_iter().flatten().collect()
     }
 
     /// The background work of one kind.

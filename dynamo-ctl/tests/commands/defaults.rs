@@ -124,6 +124,16 @@ fn an_operator_sees_no_whole_key() {
             printed.text()
         );
     }
+    let increments = "INCR session:secret\\r\\n".repeat(9);
+    let port = cluster.gateway(1, "redis").to_string().replace(':', "/");
+    lab.bash(&format!(
+        "exec 3<>/dev/tcp/{port}; printf 'SET session:secret x\\r\\n{increments}QUIT\\r\\n' >&3; cat <&3"
+    ));
+    let explained = ctl(&lab, 0, "--profile watch latency");
+    assert!(
+        explained.text().contains("INCR requests for `session:...") && !explained.text().contains("secret"),
+        "{explained:?}"
+    );
     let listed =
         ctl(&lab, 0, "--profile watch conflict list -o name | sort -u | grep -c '^session:\\.\\.\\.'");
     assert_eq!(listed.text(), "1500\n");

@@ -13,6 +13,7 @@
 mod admin;
 pub mod clients;
 pub mod conflicts;
+pub mod explain;
 pub mod findings;
 #[cfg(test)]
 mod fixture;

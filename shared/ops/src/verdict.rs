@@ -9,7 +9,7 @@ use serde::{Serialize, Serializer};
 /// One request in this many may miss the target.
 const ONE_MISS_IN: u64 = 1_000;
 
-/// AttemptError is over after this long without a miss or a stall.
+/// Trouble is over after this long without a miss or a stall.
 pub const CALM_MS: u64 = 10_000;
 
 /// The verdict in one word, from best to worst.
@@ -49,6 +49,9 @@ impl Reason {
 pub struct Doubt {
     pub reason: Reason,
     pub node: String,
+    /// The length of its longest stall, or zero if that is unknown.
+    #[serde(skip)]
+    pub stall_ms: u64,
 }
 
 /// The verdict on reads or on writes.
@@ -73,6 +76,10 @@ impl Verdicts {
         self.writes.outcomes.absorb(&report.writes);
         if report.stalls > 0 && report.has_clients() {
             self.doubt(node, Reason::Stalled);
+            let doubts = self.reads.doubts.iter_mut().chain(&mut self.writes.doubts);
+            doubts
+                .filter(|doubt| doubt.node == node)
+                .for_each(|doubt| doubt.stall_ms = report.longest_stall_ms);
         } else if report.refused_connections > 0 {
             self.doubt(node, Reason::RefusedConnections);
         }
@@ -83,7 +90,7 @@ impl Verdicts {
         for doubts in [&mut self.reads.doubts, &mut self.writes.doubts] {
             match doubts.iter_mut().find(|doubt| doubt.node == node) {
                 Some(known) => known.reason = known.reason.min(reason),
-                None => doubts.push(Doubt { reason, node: node.to_owned() }),
+                None => doubts.push(Doubt { reason, node: node.to_owned(), stall_ms: 0 }),
             }
             doubts.sort();
         }
@@ -135,10 +142,16 @@ impl Verdict {
         Some(format!("{qualifier}{}", self.share()?))
     }
 
-    /// The worst doubt, as `node-3 stalled` or `2 nodes not reporting`.
+    /// The worst doubt, as `node-3 stalled 0.5 s` or `2 nodes not reporting`.
     pub fn doubt(&self) -> Option<String> {
         let worst = self.doubts.first()?;
-        let words = worst.reason.words();
+        let stall_ms = self.doubts.iter().map(|doubt| doubt.stall_ms).max()?;
+        let words = match worst.reason {
+            Reason::Stalled if stall_ms > 0 => {
+                format!("stalled {}.{} s", stall_ms / 1_000, stall_ms % 1_000 / 100)
+            }
+            reason => reason.words().to_owned(),
+        };
         Some(match self.doubts.iter().filter(|doubt| doubt.reason == worst.reason).count() {
             1 => format!("{} {words}", worst.node),
             count => format!("{count} nodes {words}"),
@@ -201,11 +214,11 @@ mod tests {
 
     #[test]
     fn a_stall_casts_doubt_only_if_the_node_has_clients() {
-        let stalled = |report| ServiceReport { stalls: 1, ..report };
+        let stalled = |report| ServiceReport { stalls: 1, longest_stall_ms: 520, ..report };
         assert_eq!(verdict(&[writes(9, 0, 0), stalled(writes(0, 0, 0))]).0, Standing::Met);
         assert_eq!(
             verdict(&[writes(9, 0, 0), stalled(writes(9, 0, 0))]),
-            (Standing::Uncertain, "node-2 stalled; at most 100% within 300 ms".to_owned())
+            (Standing::Uncertain, "node-2 stalled 0.5 s; at most 100% within 300 ms".to_owned())
         );
     }
 }

@@ -392,6 +392,16 @@ groups:
         annotations:
           summary: "A node responds much more slowly than the others, keeps pausing, or its disk syncs are slow."
           runbook: dynamo-ctl explain slow-replica
+      - alert: DynamoUnlikePeers
+        expr: |
+          (
+            max by (cluster, node, severity) (last_over_time(dynamo_finding{code="unlike-peers",severity="critical",symptom="false"}[2m]))
+            or on (cluster, node) max by (cluster, node, severity) (dynamo_finding{code="unlike-peers",severity="warning",symptom="false"})
+          ) and on (cluster, node) dynamo_finding{code="unlike-peers",severity!="note",symptom="false"}
+        for: 1m
+        annotations:
+          summary: "One node receives most of the clients' requests, or is the only one without a zone."
+          runbook: dynamo-ctl explain unlike-peers
       - alert: DynamoFailures
         expr: |
           (

@@ -6,10 +6,14 @@ mod report;
 use std::collections::BTreeMap;
 
 use clap::ValueEnum;
+use dynamo_ops::explain::{self, Explanation};
+use dynamo_ops::observe::WAITING_NODE_TIMEOUT;
 use dynamo_ops::poll;
 use dynamo_ops::verdict::{Reason, Verdicts};
 use dynamo_ops::zones::{Observation, Topology};
 use dynamo_types::quorum::Quorum;
+use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::evidence::Evidence;
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::service::ServiceReport;
 use dynamo_types::wire::telemetry::{Resolution, Sample, Since, Start};
@@ -71,6 +75,8 @@ struct History {
     names: BTreeMap<NodeId, String>,
     topology: Topology,
     verdicts: Verdicts,
+    /// Why requests are late or fail at present.
+    explanations: Vec<Explanation>,
 }
 
 impl Subcommand for Latency {
@@ -111,11 +117,21 @@ impl Subcommand for Latency {
         let topology = topology(&members, histories.iter().map(|(node, _)| node)).await;
         let mut verdicts = verdicts(&members, &histories, self.since).await;
         silent.iter().for_each(|(name, _)| verdicts.doubt(name, Reason::Silent));
+        let explanations = explanations(&members).await;
         // The heat maps begin with the first sample, so that the time before the nodes started is no gap.
         let first_ms = histories.iter().filter_map(|(_, samples)| Some(samples.first()?.wall_ms)).min();
         let from_ms = first_ms.map_or(from_ms, |first_ms| first_ms.clamp(from_ms, to_ms));
-        let history =
-            History { quorum, from_ms, to_ms, resolution, nodes: histories, names, topology, verdicts };
+        let history = History {
+            quorum,
+            from_ms,
+            to_ms,
+            resolution,
+            nodes: histories,
+            names,
+            topology,
+            verdicts,
+            explanations,
+        };
         report::print(&mut app.output, &history, self.by, &silent)?;
         let Some((first, problem)) = silent.first() else { return Ok(Exit::Ok) };
         let error = format!("latency data from {first} is missing");
@@ -132,7 +148,19 @@ async fn verdicts(members: &Members, histories: &[(NodeView, Vec<Sample>)], sinc
     for ((node, samples), report) in histories.iter().zip(join_all(asked).await) {
         verdicts.add(node.name.as_str(), &report.unwrap_or_else(|_| ServiceReport::of_samples(samples)));
     }
+    let waiting = members.view.nodes.iter().filter(|node| node.status == Status::Waiting);
+    let impatient = members.observer().clone().with_timeout(WAITING_NODE_TIMEOUT);
+    let asked = waiting.clone().map(|node| impatient.fetch::<ServiceReport>(node.address, &query));
+    for (node, report) in waiting.zip(join_all(asked).await) {
+        report.iter().for_each(|report| verdicts.add(node.name.as_str(), report));
+    }
     verdicts
+}
+
+async fn explanations(members: &Members) -> Vec<Explanation> {
+    let reports = members.ask_responsive::<Evidence>(&Query::Evidence(())).await;
+    let witnesses = explain::witnesses(&reports);
+    explain::lateness(&witnesses).into_iter().chain(explain::failure(&witnesses)).collect()
 }
 
 /// The distances between zones, as these coordinators measure them.

@@ -126,6 +126,10 @@ pub(super) fn print(
             Standing::Uncertain | Standing::Missed => lines.push(format!("! {name}: {verdict}")),
         }
     }
+    for explanation in &history.explanations {
+        lines.push(format!("! {explanation}"));
+        lines.push(format!("  dynamo-ctl {}", explanation.cause.command));
+    }
     lines.extend(silent.iter().map(|(name, _)| format!("! {name} is unreachable")));
     lines.extend(operations.iter().filter_map(|operation| describe(operation, &items)));
     if items.iter().all(|row| row.count == 0) {
@@ -303,6 +307,7 @@ pub(super) mod tests {
     pub(in crate::command::latency) fn history() -> History {
         let view = cluster::view();
         History {
+            explanations: Vec::new(),
             quorum: Quorum::DEFAULT,
             from_ms: cluster::NOON_MS,
             to_ms: cluster::NOON_MS + 4_000,

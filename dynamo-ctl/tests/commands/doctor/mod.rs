@@ -16,6 +16,7 @@
 //! | `integrity` | data directories are removed, and the last copy of data is corrupted |
 //! | `collections` | a set and a map reach their limits |
 //! | `self_reports` | operations fail, and one node lacks a port |
+//! | `explanations` | errors and uneven clients are explained by comparison |
 //! | `checkup` | faults that only trying reveals |
 //! | `starting` | a node cannot start, or starts without DNS |
 //! | `zones` | a distant zone is drained, cut off and healed |
@@ -30,6 +31,7 @@ mod checkup;
 mod clients;
 mod collections;
 mod commands;
+mod explanations;
 mod fixture;
 mod guard;
 mod incident;
@@ -59,6 +61,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
     (change::TRIGGERS, change::FIXES),
     (checkup::TRIGGERS, checkup::FIXES),
     (clients::TRIGGERS, clients::FIXES),
+    (explanations::TRIGGERS, &[]),
     (integrity::TRIGGERS, integrity::FIXES),
     (lost::TRIGGERS, lost::FIXES),
     (maintenance::TRIGGERS, maintenance::FIXES),

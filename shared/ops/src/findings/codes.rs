@@ -197,14 +197,18 @@ checks! {
         "A node responds much more slowly than the others, keeps pausing, or its disk syncs are slow.",
         "Run `dynamo-ctl latency --by replica`, and check the node's disk, CPU and network.",
         "Fix its disk, host or network, or move other work off them.";
+    UnlikePeers "unlike-peers":
+        "One node receives most of the clients' requests, or is the only one without a zone.",
+        "`dynamo-ctl node show NODE` compares the node with its peers.",
+        "List every node in the clients or their load balancer. To give a member a zone, replace it with a node that has one.";
     Failures "failures":
         "Nodes keep rejecting requests. Clients retry on other nodes, so the requests may still succeed.",
         "`dynamo-ctl latency` counts the failures; application errors give the reason.",
         "Fix the finding it is listed under. Otherwise the usual causes are overload and invalid requests.";
     Objective "objective":
         "Fewer than 99.9% of requests succeed within 300 ms, a node with clients keeps stalling, or the p99 latency exceeds the alert threshold, which is named `objective`.",
-        "`dynamo-ctl slowlog` shows where slow requests spent their time; `latency --by replica` shows which replica is slow.",
-        "Fix the slow host, or add a node.";
+        "The finding names the node, key, operation or client that stands out. `dynamo-ctl slowlog` lists the slow requests.",
+        "Remove that cause. If all nodes are equally busy, add a node.";
     Notice "notice":
         "Something failed in `dynamo-top` itself, such as writing its recording.",
         "The finding gives the file and the reason.",

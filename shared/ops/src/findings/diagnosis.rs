@@ -41,6 +41,8 @@ pub struct Diagnosis {
     pub risk: Option<Risk>,
     /// Whether this is a consequence of the closest preceding finding that is not a symptom.
     pub is_symptom: bool,
+    /// Whether `what` gives the effect on clients, followed by the cause that a comparison has found.
+    pub is_explained: bool,
     /// When the problem began, in Unix milliseconds, if known.
     pub since_ms: Option<u64>,
     /// When the problem ended. `None` while it is active.
@@ -81,6 +83,7 @@ impl Diagnosis {
             steps: Vec::new(),
             risk: None,
             is_symptom: false,
+            is_explained: false,
             since_ms: None,
             until_ms: None,
             zones: Vec::new(),

@@ -1,6 +1,6 @@
 //! Formats values for the text of findings.
 
-pub(super) use dynamo_types::quantity::format_bytes as size;
+pub(crate) use dynamo_types::quantity::format_bytes as size;
 use dynamo_types::shell::quoted;
 use time::{Date, OffsetDateTime};
 
@@ -26,7 +26,7 @@ pub(crate) fn abbreviate<T: ToString>(all: &[T]) -> String {
 }
 
 /// Formats a duration in its two largest units.
-pub(super) fn time(ms: u64) -> String {
+pub(crate) fn time(ms: u64) -> String {
     let seconds = ms / 1000;
     let days = seconds / 86_400;
     let hours = seconds / 3600 % 24;
@@ -46,7 +46,7 @@ pub(super) fn date(ms: u64) -> String {
 }
 
 /// Formats microseconds as milliseconds.
-pub(super) fn ms(us: u32) -> String {
+pub(crate) fn ms(us: u32) -> String {
     format!("{}.{}ms", us / 1000, us % 1000 / 100)
 }
 

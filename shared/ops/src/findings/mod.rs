@@ -27,7 +27,7 @@ pub mod codes;
 pub mod deployment;
 mod diagnosis;
 pub mod facts;
-mod format;
+pub(crate) mod format;
 mod local_certificates;
 pub mod loss_risk;
 mod remedy;

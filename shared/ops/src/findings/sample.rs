@@ -72,6 +72,7 @@ pub(crate) fn healthy() -> ClusterSnapshot {
         buckets: vec![Bucket::plain("default".parse().unwrap())],
         nodes: (1..=4).map(node).collect(),
         waiting: Vec::new(),
+        waiting_service: Vec::new(),
         former: Vec::new(),
         operation: None,
         operation_ended_ms: None,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 use dynamo_types::id::{BucketId, Name, NodeId};
 use dynamo_types::map::Bucket;
@@ -10,6 +11,7 @@ use dynamo_types::token::PartitionId;
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::clients::ClientsReport;
 use dynamo_types::wire::cluster::{PartitionView, Program, Revoked, Status};
+use dynamo_types::wire::evidence::Evidence;
 use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::operation::{Operation, Transfer};
 use dynamo_types::wire::plan::Change;
@@ -24,6 +26,7 @@ use dynamo_types::wire::vitals::{Absentee, Episode, EpisodeKind};
 use super::facts::{AuthorityFacts, Background, CertificateFacts, Recent};
 pub(crate) use super::rules::clock_skew::Offset;
 use super::{Criteria, Viewpoint, remedy};
+use crate::explain::Witness;
 use crate::health::sites::Sites;
 use crate::health::{Demand, PartitionHealth, Presence, Quorums, is_cut_off};
 use crate::peer_cache::LastSeen;
@@ -55,6 +58,8 @@ pub struct ClusterSnapshot {
     pub nodes: Vec<Member>,
     /// Nodes waiting to join: their names, or their ids if the name is ambiguous.
     pub waiting: Vec<Name>,
+    /// The outcomes of the requests that clients have sent to those nodes.
+    pub waiting_service: Vec<(Name, ServiceReport)>,
     /// Names of former members.
     pub former: Vec<Name>,
     /// The ring change in progress.
@@ -142,6 +147,8 @@ pub struct Observed {
     pub clients: Option<ClientsReport>,
     /// The outcomes of its clients' requests in the last minute.
     pub(crate) service: Option<ServiceReport>,
+    /// A sample of its requests, and the history of its resources.
+    pub evidence: Option<Arc<Evidence>>,
     /// Known if the round trip of the status was timed.
     pub(crate) clock_offset: Option<Offset>,
 }
@@ -226,6 +233,18 @@ impl ClusterSnapshot {
     /// The responding members that report their clients.
     pub fn clients(&self) -> impl Iterator<Item = (&Member, &ClientsReport)> {
         self.responding().filter_map(|(node, observed)| Some((node, observed.clients.as_ref()?)))
+    }
+
+    /// What the responding members contribute to a comparison.
+    pub fn evidence(&self) -> Vec<Witness<'_>> {
+        let witnesses = self.responding().filter_map(|(node, observed)| {
+            Some(Witness {
+                name: &node.name,
+                zone: node.zone.as_ref(),
+                evidence: observed.evidence.as_deref()?,
+            })
+        });
+        witnesses.collect()
     }
 
     /// Whether an error that last happened at `last_ms` is still current.

@@ -17,7 +17,7 @@ use super::source::{Dated, Source};
 use crate::findings::snapshot::Offset;
 
 /// What the rules need from each member, besides its status, repair status and telemetry.
-pub(super) const MEMBER_DETAILS: &[Query] = &[Query::Clients, Query::Replication];
+pub(super) const MEMBER_DETAILS: &[Query] = &[Query::Clients, Query::Replication, Query::Evidence(())];
 
 /// The outcomes of the requests that the verdict covers.
 pub(super) const SERVICE: Query = Query::Service { seconds: WINDOW_SECONDS };

@@ -18,3 +18,4 @@ pub use poller::{Answer, Poller};
 pub use reconcile::NOTICED_MS;
 pub use schedule::Focus;
 pub use source::Source;
+pub use survey::WAITING_NODE_TIMEOUT;

@@ -8,6 +8,7 @@ use dynamo_types::wire::control::{Query, Report};
 use tokio::task::JoinSet;
 
 use super::Collector;
+use super::collector::SERVICE;
 use super::schedule::{Focus, Request, Schedule, Topic};
 use crate::status::Observer;
 
@@ -102,9 +103,13 @@ async fn fetch(observer: &Observer, Request { address, topic, queries }: &Reques
             Err(error) => match (topic, error.failure()) {
                 // Only the most frequent request determines whether a node is reachable.
                 (Topic::Seconds, _) => return Err(error.cause().unwrap_or_else(|| error.to_string())),
-                // A node that is waiting to join has no status, only an identity.
+                // A node that is waiting to join has no status, but it may have clients.
                 (Topic::Status, Some(Failure::Waiting { .. })) if reports.is_empty() => {
-                    return Ok(observer.query(*address, &Query::Whoami).await.into_iter().collect());
+                    let Ok(whoami) = observer.query(*address, &Query::Whoami).await else { break };
+                    return Ok([whoami]
+                        .into_iter()
+                        .chain(observer.query(*address, &SERVICE).await)
+                        .collect());
                 }
                 (Topic::MemberDetails | Topic::ClusterDetails, Some(_)) => {}
                 // The node is silent, so the other queries would fail too.

@@ -91,6 +91,10 @@ impl Collector {
             bucket_ids: map.buckets.keys().copied().collect(),
             nodes,
             waiting: with_status(Status::Waiting).filter_map(|node| unstaged(view, node)).collect(),
+            waiting_service: with_status(Status::Waiting)
+                .filter(|node| self.source(node.address).error().is_none())
+                .filter_map(|node| Some((node.name.clone(), self.source(node.address).last_service()?)))
+                .collect(),
             former: with_status(Status::Left).map(|node| node.name.clone()).collect(),
             staged: view.staged.iter().map(|staged| staged.change.clone()).collect(),
             operation: operation.cloned(),
@@ -127,6 +131,7 @@ impl Collector {
             };
             let source = self.source(address);
             observed.clients = valid(now_ms, source.clients.as_ref()).map(|(_, clients)| clients.clone());
+            observed.evidence = valid(now_ms, source.evidence.as_ref()).map(|(_, evidence)| evidence.clone());
             observed.clock_offset = source.clock_offset;
         }
     }

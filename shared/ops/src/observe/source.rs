@@ -1,12 +1,14 @@
 //! The latest responses from one address.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::background::BackgroundStatus;
 use dynamo_types::wire::clients::ClientsReport;
 use dynamo_types::wire::conditional::ConditionalReport;
 use dynamo_types::wire::control::Report;
+use dynamo_types::wire::evidence::Evidence;
 use dynamo_types::wire::node::{NodeReport, PeerLink};
 use dynamo_types::wire::repair::RepairStatus;
 use dynamo_types::wire::replication::ReplicationReport;
@@ -49,6 +51,7 @@ pub struct Source {
     pub(super) sampled_ms: Option<u64>,
     pub(super) clients: Dated<ClientsReport>,
     pub(super) replication: Dated<ReplicationReport>,
+    pub(super) evidence: Dated<Arc<Evidence>>,
     /// Measurements that arrived without a status.
     measurements: Dated<NodeReport>,
     status: Dated<NodeReport>,
@@ -154,6 +157,7 @@ impl Source {
             Report::Repair(repair) => self.repair = Some((at_ms, RepairStatus::clone(repair))),
             Report::Clients(clients) => self.clients = Some((at_ms, clients.clone())),
             Report::Conditional(conditional) => self.conditional = Some((at_ms, conditional.clone())),
+            Report::Evidence(evidence) => self.evidence = Some((at_ms, Arc::new(Evidence::clone(evidence)))),
             Report::Service(service) => self.service = Some((at_ms, *service)),
             Report::Replication(replication) => self.replication = Some((at_ms, replication.clone())),
             Report::Telemetry(page) if page.resolution == Resolution::Second => {

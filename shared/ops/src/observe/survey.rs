@@ -6,7 +6,7 @@ use std::time::Duration;
 use dynamo_client::ClientError;
 use dynamo_client::internal::now_ms;
 use dynamo_types::error::Failure;
-use dynamo_types::wire::cluster::NodeView;
+use dynamo_types::wire::cluster::{NodeView, Status};
 use dynamo_types::wire::control::{Query, Report};
 use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::status::Liveness;
@@ -20,6 +20,9 @@ use super::{Collector, NOTICED_MS};
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::poll;
 use crate::status::{Answers, Observer};
+
+/// A node that has not joined may be gone for good, and no member probes it.
+pub const WAITING_NODE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A request and its timed response.
 struct Exchange {
@@ -68,7 +71,16 @@ impl Collector {
                 }
             }
         }
-        let (mut state, details) = tokio::join!(send_all(observer, state), fetch_details(observer, details));
+        let nodes = self.cluster.iter().flat_map(|view| &view.nodes);
+        let unjoined =
+            nodes.filter(|node| node.status == Status::Waiting).map(|node| (node.address, SERVICE));
+        let impatient = observer.clone().with_timeout(WAITING_NODE_TIMEOUT.min(within));
+        let (mut state, mut details, unjoined) = tokio::join!(
+            send_all(observer, state),
+            fetch_details(observer, details),
+            send_all(&impatient, unjoined.collect())
+        );
+        details.extend(unjoined);
         // A node has stopped meanwhile, and only now can the others tell how.
         let of_status = || state.iter().filter(|exchange| exchange.query == Query::Status);
         if of_status().any(|exchange| exchange.result.as_ref().is_err_and(|error| error.failure().is_none()))

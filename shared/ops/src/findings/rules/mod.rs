@@ -11,6 +11,7 @@ pub(super) mod clock_skew;
 pub mod clocks;
 mod collection_limit;
 mod data;
+mod explanations;
 mod gateways;
 mod hosts;
 mod integrity;
@@ -62,6 +63,7 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     site_lag::run_checks,
     slow_clients::run_checks,
     target::run_checks,
+    explanations::run_checks,
     certificates::run_checks,
     authorities::run_checks,
     releases::run_checks,

@@ -1,5 +1,4 @@
-//! Names the client that misses the latency objective most often, even if its traffic is too light to move the
-//! cluster's p99.
+//! Reports a client that misses the latency objective, although its traffic is too light to move the cluster's p99.
 
 use dynamo_types::id::Name;
 use dynamo_types::wire::clients::ClientStats;
@@ -32,15 +31,10 @@ struct Slowest<'a> {
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let threshold_ms = snapshot.criteria.objective_ms;
     if findings.iter().any(|finding| finding.code == Check::Objective) {
-        if let Some(slowest) = slowest(snapshot, threshold_ms, 1, 0) {
-            let missed = findings.iter_mut().filter(|finding| finding.code == Check::Objective);
-            missed.for_each(|finding| slowest.describe(finding));
-        }
         return;
     }
-    let check = |severity, objective_ms, permille| {
-        Some(slowest(snapshot, objective_ms, snapshot.criteria.errors_least, permille)?.finding(severity))
-    };
+    let check =
+        |severity, objective_ms, permille| Some(slowest(snapshot, objective_ms, permille)?.finding(severity));
     // An operator's own threshold overrides the cluster's objective.
     let is_default = threshold_ms == Criteria::default().objective_ms;
     let cluster_ms = if is_default { snapshot.cluster_objective_ms } else { None };
@@ -50,13 +44,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     findings.extend(warning.or_else(|| check(Severity::Note, cluster_ms?, NOTE_PERMILLE)));
 }
 
-/// The client with the most slow requests, among those that reach this count and share.
-fn slowest(
-    snapshot: &ClusterSnapshot,
-    objective_ms: u64,
-    count_min: u64,
-    permille: u64,
-) -> Option<Slowest<'_>> {
+/// The client with the most slow requests, among those that reach this share.
+fn slowest(snapshot: &ClusterSnapshot, objective_ms: u64, permille: u64) -> Option<Slowest<'_>> {
     let mut candidates = Vec::new();
     for (node, report) in snapshot.clients() {
         for client in &report.clients {
@@ -64,7 +53,7 @@ fn slowest(
             let over = buckets.filter(|(us, _)| u64::from(*us) > objective_ms.saturating_mul(1000));
             let slow = over.map(|(_, count)| *count).fold(0, u64::saturating_add);
             if snapshot.is_current(report, slow, client.last_ms)
-                && slow >= count_min
+                && slow >= snapshot.criteria.errors_least
                 && reaches(slow, client.latency.count(), permille)
             {
                 candidates.push(Slowest {
@@ -84,19 +73,14 @@ impl Slowest<'_> {
     fn finding(&self, severity: Severity) -> Diagnosis {
         let p99 = ms(self.client.latency.quantile_us(990_000).unwrap_or(0));
         let limit = if severity == Severity::Note { "pacing target" } else { "alert threshold" };
-        let what = format!("client p99 {p99}, {limit} {}ms", self.objective_ms);
-        let mut finding = Diagnosis::new(severity, Check::Objective, what, "");
-        self.describe(&mut finding);
-        finding
-    }
-
-    fn describe(&self, finding: &mut Diagnosis) {
-        let Self { client, node, slow, .. } = self;
+        let Self { client, node, slow, objective_ms, .. } = self;
         let bucket = in_bucket(client.bucket.as_ref());
+        let what = format!(
+            "client p99 {p99}, {limit} {objective_ms}ms; most affected: {}{bucket} on {node}",
+            client.id
+        );
         let all = client.latency.count();
-        let window = time(self.window_ms);
-        finding.what = format!("{}; most affected: {}{bucket} on {node}", finding.what, client.id);
-        finding.evidence.push(format!("{slow} of its {all} requests in {window} were too slow"));
-        "slowlog --since 5m".clone_into(&mut finding.command);
+        Diagnosis::new(severity, Check::Objective, what, "slowlog --since 5m")
+            .with_evidence(format!("{slow} of its {all} requests in {} were too slow", time(self.window_ms)))
     }
 }

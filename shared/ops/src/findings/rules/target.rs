@@ -1,9 +1,11 @@
 //! Reports the verdict of `dynamo-top`: whether 99.9% of the last minute's requests succeeded within 300 ms.
 
+use dynamo_types::id::Name;
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::service::{ServiceReport, TARGET_US, WINDOW_SECONDS};
 
 use super::slow_clients::ROUND_TRIPS;
+use crate::findings::format::count;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Severity};
 use crate::verdict::{CALM_MS, Reason, Standing, Verdict, Verdicts};
 
@@ -17,6 +19,11 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         verdicts.add(node.name.as_str(), &report);
         all.absorb(&report);
         stalls = stalls.max(report.stalls);
+    }
+    for (name, report) in &snapshot.waiting_service {
+        verdicts.add(name.as_str(), report);
+        all.absorb(report);
+        findings.extend(refuses_clients(snapshot, name, report));
     }
     for node in snapshot.nodes.iter().filter(|node| node.observed.is_err() && node.status != Status::Lost) {
         verdicts.doubt(node.name.as_str(), Reason::Silent);
@@ -66,6 +73,18 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     findings.push(finding);
 }
 
+/// A load balancer may list a node before it has joined.
+fn refuses_clients(snapshot: &ClusterSnapshot, name: &Name, report: &ServiceReport) -> Option<Diagnosis> {
+    let failed = report.reads.failed.saturating_add(report.writes.failed);
+    let is_current = report.calm_ms.is_some_and(|calm_ms| calm_ms < CALM_MS);
+    (is_current && failed >= snapshot.criteria.errors_least).then(|| {
+        let what = format!("{} failed in {WINDOW_SECONDS}s: {name} has not joined", count(failed, "request"));
+        Diagnosis::new(Severity::Warning, Check::ClientErrors, what, format!("node join {name}"))
+            .of(name)
+            .advise("join it, or send clients only to nodes whose /health/ready endpoint succeeds")
+    })
+}
+
 /// An operator's own alert threshold overrides the target, and distant zones put it out of reach.
 fn is_target_expected(snapshot: &ClusterSnapshot) -> bool {
     let is_near = snapshot.topology().diameter_us().saturating_mul(ROUND_TRIPS) < TARGET_US;
@@ -96,6 +115,19 @@ mod tests {
         assert_eq!(stalls.what, "writes: node-3 stalled; at most 100% within 300 ms");
         assert!(only(&serving(80, 5, 20_000), "objective").is_past());
         assert!(none(&serving(1, 1, 0), "objective"));
+    }
+
+    #[test]
+    fn the_errors_of_a_node_that_has_not_joined_count() {
+        let mut snapshot = serving(0, 0, 0);
+        let writes = Outcomes { failed: 1_000, ..Outcomes::default() };
+        let refusing = ServiceReport { writes, calm_ms: Some(0), ..ServiceReport::default() };
+        snapshot.waiting_service.push(("node-9".parse().unwrap(), refusing));
+        assert_eq!(
+            only(&snapshot, "client-errors").what,
+            "1000 requests failed in 60s: node-9 has not joined"
+        );
+        assert_eq!(only(&snapshot, "objective").what, "writes: 50.0% within 300 ms");
     }
 
     #[test]
