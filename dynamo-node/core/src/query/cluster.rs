@@ -102,9 +102,11 @@ fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     };
     let candidates: Vec<Candidate> =
         final_members.iter().map(|(&node, member)| member.candidate(node)).collect();
+    let running = state.transition.as_ref().filter(|transition| !transition.is_cancelled);
+    let resize = running.and_then(|transition| state.replication.operations.get(&transition.operation));
+    let final_n = resize.map_or(state.quorum.n(), |change| change.to);
     // If these members cannot form a valid ring, all ideal shares are zero.
-    let ideals =
-        Sites::of(candidates, state.local_quorums).ideal_millireplicas(&state.ring, state.quorum.n());
+    let ideals = Sites::of(candidates, state.local_quorums).ideal_millireplicas(&state.ring, final_n);
     let member = |(&node, member): (&NodeId, &Member)| {
         let (replicas, first_replicas) = held.get(&node).copied().unwrap_or_default();
         let peer = peers.get(&node);

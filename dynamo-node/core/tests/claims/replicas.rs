@@ -80,6 +80,17 @@ fn one_node_grows_to_three_and_five_replicas_and_back() {
 }
 
 #[test]
+fn ideal_shares_are_those_of_the_factor_that_a_change_leads_to() {
+    let mut fixture = cluster(3, 1);
+    stage(&mut fixture, &[], 3).unwrap();
+    commit(&mut fixture);
+    let view = fixture.cluster(1);
+    assert_eq!(view.quorum.n(), 1, "the change is still running");
+    let every_partition = u64::from(view.partitions) * 1_000;
+    assert!(view.nodes.iter().all(|node| node.ideal_millireplicas == every_partition), "{view:?}");
+}
+
+#[test]
 fn shrinking_brings_every_staying_owner_the_writes_that_it_missed() {
     let mut fixture = Fixture::with(5, Quorum::majority(5).unwrap());
     stage(&mut fixture, &[], 3).unwrap();
