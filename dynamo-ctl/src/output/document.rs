@@ -20,6 +20,11 @@ pub trait Item: Serialize + Sized + 'static {
     /// The headings that a narrow terminal hides before it wraps cells, least important first.
     const OPTIONAL: &[&str] = &[];
 
+    /// The headings of the columns that say nothing about these items. A terminal leaves them out.
+    fn uneventful(_items: &[Self]) -> Vec<&'static str> {
+        Vec::new()
+    }
+
     /// The text that `-o name` prints. Defaults to the first column.
     fn name(&self) -> String {
         Self::COLUMNS.first().map_or_default(|column| (column.cell)(self).text)
@@ -99,6 +104,7 @@ pub(super) trait Rows {
     fn kind(&self) -> &'static str;
     fn count(&self) -> usize;
     fn optional(&self) -> &'static [&'static str];
+    fn uneventful(&self) -> Vec<&'static str>;
     fn headings(&self, wide: bool) -> Vec<&'static str>;
     fn cells(&self, row: usize, wide: bool) -> Vec<Cell>;
     fn fields(&self, row: usize) -> io::Result<Map<String, Value>>;
@@ -112,6 +118,10 @@ impl<T: Item> Rows for Vec<T> {
 
     fn optional(&self) -> &'static [&'static str] {
         T::OPTIONAL
+    }
+
+    fn uneventful(&self) -> Vec<&'static str> {
+        T::uneventful(self)
     }
 
     fn count(&self) -> usize {

@@ -28,10 +28,11 @@ impl Output {
         if !self.is_terminal || self.format() != Format::Table || !self.shape.columns.is_empty() {
             return Fit::default();
         }
-        let fit = Fit::new(items, (self.columns)());
+        let mut fit = Fit::new(items, (self.columns)());
         if let Some(note) = fit.note() {
             self.note(&note);
         }
+        fit.hidden.extend(items.uneventful());
         fit
     }
 }
@@ -118,8 +119,10 @@ fn excess(items: &dyn Rows, width_max: usize) -> Vec<&'static str> {
             *width = safe(&cell.text).width().max(*width);
         }
     }
+    let uneventful = items.uneventful();
+    columns.retain(|(heading, _)| !uneventful.contains(heading));
     let mut hidden = Vec::new();
-    for &optional in items.optional() {
+    for &optional in items.optional().iter().filter(|optional| !uneventful.contains(optional)) {
         if row_width(columns.iter().map(|(_, width)| *width)) > width_max {
             columns.retain(|(heading, _)| *heading != optional);
             hidden.push(optional);

@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::members::lookup;
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::variant_name;
+use crate::units::percent;
 use crate::units::{format_bytes, format_duration};
 
 /// A node, as one member sees it.
@@ -33,6 +34,9 @@ pub struct NodeForm {
     pub disk_free_bytes: Option<u64>,
     /// The staged changes that affect this node.
     pub staged: Vec<String>,
+    /// Those of the whole ring.
+    #[serde(skip)]
+    pub partitions: u32,
     /// The node's name, or its id if the name is ambiguous.
     #[serde(skip)]
     pub typed: String,
@@ -61,6 +65,7 @@ impl NodeForm {
             stored_bytes: node.stored_bytes,
             disk_free_bytes: node.disk_free_bytes,
             staged: staged.map(|staged| staged.change.to_string()).collect(),
+            partitions: view.partitions,
             typed: lookup::unique_name(&view.nodes, node),
         }
     }
@@ -77,9 +82,14 @@ impl NodeForm {
         }
     }
 
-    /// The ideal number of replicas for the node's weight.
-    pub fn ideal(&self) -> String {
-        format!("{}.{}", self.ideal_millireplicas / 1000, self.ideal_millireplicas % 1000 / 100)
+    /// The share of partitions that the node replicates.
+    pub fn owned(&self) -> String {
+        percent(u64::from(self.replicas) * 1000 / u64::from(self.partitions.max(1)))
+    }
+
+    /// Its ideal share by weight.
+    pub fn target(&self) -> String {
+        percent(self.ideal_millireplicas / u64::from(self.partitions.max(1)))
     }
 }
 
@@ -89,7 +99,7 @@ fn is_member(status: Status) -> bool {
 
 impl Item for NodeForm {
     const KIND: &str = "node";
-    const OPTIONAL: &[&str] = &["IDEAL", "WEIGHT", "REPLICAS", "STORED"];
+    const OPTIONAL: &[&str] = &["TARGET", "WEIGHT", "OWNED", "STORED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ADDRESS", |row| or_dash(row.address.as_ref())),
@@ -97,10 +107,11 @@ impl Item for NodeForm {
         Column::new("STATUS", |row| cell(variant_name(&row.status)).warning_if(row.status != Status::Active)),
         Column::new("SEEN", Self::seen),
         Column::new("WEIGHT", |row| cell(row.weight).dash_if(!is_member(row.status))),
-        Column::new("REPLICAS", |row| cell(row.replicas).dash_if(!is_member(row.status))),
-        Column::new("IDEAL", |row| cell(row.ideal()).dash_if(!is_member(row.status))),
+        Column::new("OWNED", |row| cell(row.owned()).dash_if(!is_member(row.status))),
+        Column::new("TARGET", |row| cell(row.target()).dash_if(!is_member(row.status))),
         Column::new("STORED", |row| or_dash(row.stored_bytes.map(format_bytes))),
         Column::new("STAGED", |row| cell(row.staged.join(", ")).dash_if(row.staged.is_empty())),
+        Column::wide("REPLICAS", |row| cell(row.replicas).dash_if(!is_member(row.status))),
         Column::wide("PRIMARY", |row: &Self| cell(row.first_replicas).dash_if(!is_member(row.status))),
         Column::wide("DISK FREE", |row| or_dash(row.disk_free_bytes.map(format_bytes))),
         Column::wide("METADATA", |row: &Self| or_dash(row.state_version)),

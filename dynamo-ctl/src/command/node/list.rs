@@ -1,6 +1,7 @@
 //! `node list`: lists members, former members and waiting nodes.
 
 use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::replication::ReplicationReport;
 
 use crate::members::lookup;
@@ -12,7 +13,8 @@ use crate::schema::replication::ReplicationForm;
 ///
 /// STATUS is the membership state: waiting (has a certificate and an empty store, not yet a member), joining
 /// (receiving data), active, leaving (streaming its data to others) or, with --all, left. SEEN is liveness as
-/// reported by the queried member. IDEAL is the node's target replica count, based on its weight. STAGED
+/// reported by the queried member. OWNED is the share of partitions that the node replicates, and TARGET its ideal
+/// share by weight. STAGED
 /// lists changes awaiting `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeList {
@@ -31,10 +33,24 @@ impl Subcommand for NodeList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let document = document(&members.view, &members.replication().await?, self.all);
+        let mut view = members.view.clone();
+        if app.check_may_monitor().is_ok() {
+            refresh_sizes(&members, &mut view).await;
+        }
+        let document = document(&view, &members.replication().await?, self.all);
         app.output.document(&document)?;
         notes(&members.view).iter().for_each(|note| app.output.note(note));
         Ok(Exit::Ok)
+    }
+}
+
+/// Takes each member's sizes from the member itself, as `status` does. Those from gossip are several seconds old.
+async fn refresh_sizes(members: &Members, view: &mut ClusterView) {
+    for (node, status) in members.ask_responsive::<NodeReport>(&Query::Status).await {
+        if let Some(known) = view.nodes.iter_mut().find(|known| known.node == node.node) {
+            known.stored_bytes = Some(status.store.stored_bytes);
+            known.disk_free_bytes = Some(status.store.disk_free_bytes);
+        }
     }
 }
 

@@ -1,6 +1,9 @@
 //! `node show`: one node.
 
+use dynamo_ops::explain::nodes::{Comparison, Figure, current};
+use dynamo_ops::explain::witnesses;
 use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::evidence::Evidence;
 
 use super::detail::Detail;
 use crate::cluster::node_config::fetch;
@@ -16,6 +19,8 @@ const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
 /// For each peer, LOSS covers the packets sent in the last 30 seconds, and OUTAGES and CRASHES cover the last
 /// hour; planned restarts do not count. MTU is the largest UDP payload in use. LINK is ok, lossy, down or
 /// mtu-black-hole: small packets pass, but not the 1,200 bytes that QUIC requires.
+///
+/// The last lines say how its CPU, disk, memory, links, clients and settings differ from those of its peers.
 ///
 /// Resources and links come from the node itself, and need an operator or admin profile.
 #[derive(Debug, Args)]
@@ -51,11 +56,26 @@ impl Subcommand for NodeShow {
                 Ok(report) => lines.extend(detail.insert(Detail::new(report)).lines()),
                 Err(problem) => lines.push(format!("resources and links are unknown: {}", problem.why())),
             }
+            lines.extend(comparison(&members, node).await);
         }
         app.output.summary("node", NodeOutput { form, detail }, lines, &name)?;
         next.iter().for_each(|next| app.output.note(next));
         Ok(Exit::Ok)
     }
+}
+
+/// The node's use of CPU and disk, and how it differs from its peers. Empty until it has enough readings.
+async fn comparison(members: &Members, node: &NodeView) -> Vec<String> {
+    let reports = members.ask_responsive::<Evidence>(&Query::Evidence(())).await;
+    let witnesses = witnesses(&reports);
+    let Some(&own) = witnesses.iter().find(|witness| *witness.name == node.name) else { return Vec::new() };
+    let figures =
+        [("CPU", Figure::Cpu), ("scheduling delay", Figure::SchedulingDelay), ("disk sync", Figure::Sync)];
+    let figure =
+        |(name, figure): (&str, Figure)| Some(format!("{name} {}", figure.text(current(own, figure)?)));
+    let figures: Option<Vec<String>> = figures.into_iter().map(figure).collect();
+    let summary = Comparison::of(own, &witnesses).summary(own);
+    figures.map(|figures| figures.join(", ")).into_iter().chain(summary).collect()
 }
 
 fn lines(node: &NodeForm) -> Vec<String> {
@@ -71,10 +91,11 @@ fn lines(node: &NodeForm) -> Vec<String> {
     ];
     if node.weight > 0 {
         lines.push(format!(
-            "weight {}: {} replicas (ideal {}), primary for {} partitions",
+            "weight {}: {} replicas, {} owned (target {}), primary for {} partitions",
             node.weight,
             node.replicas,
-            node.ideal(),
+            node.owned(),
+            node.target(),
             node.first_replicas
         ));
     }

@@ -1,5 +1,6 @@
 //! The subcommands of `dynamo-ctl ring`.
 
+mod busiest;
 mod diff;
 mod history;
 mod move_partition;

@@ -14,8 +14,8 @@ use crate::units::percent;
 /// Show each node's share of the ring, and the replicas moving in and out.
 ///
 /// PRIMARY counts the partitions for which the node is first in the preference list. OWNED is the share of
-/// partitions that it replicates, and IDEAL its target replica count, based on its weight. During a
-/// rebalance, a map of the token space appears above the table.
+/// partitions that it replicates, and TARGET its ideal share by weight. The busiest partitions of the last minute are
+/// listed above the table, each with its hottest key. During a rebalance, a map of the token space appears there too.
 ///
 /// -o wide and machine output list partitions instead, each with its current owners, which serve reads, and
 /// its next owners.
@@ -34,7 +34,11 @@ impl Subcommand for RingShow {
         let members = Members::find(app).await?;
         let ring = members.ring().await?;
         let replication = ReplicationForm::new(&members.replication().await?, &members.view);
-        print(&mut app.output, &members.view, &ring, &replication)?;
+        let mut busiest = Vec::new();
+        if app.output.format() == Format::Table && app.check_may_monitor().is_ok() {
+            busiest = super::busiest::fetch(&members, &ring).await;
+        }
+        print(&mut app.output, &members.view, &ring, &replication, busiest)?;
         Ok(Exit::Ok)
     }
 }
@@ -44,6 +48,7 @@ fn print(
     view: &ClusterView,
     ring: &RingView,
     replication: &ReplicationForm,
+    busiest: Vec<String>,
 ) -> Result<(), Stop> {
     let nodes: Vec<ShareRow> = view
         .nodes
@@ -62,6 +67,7 @@ fn print(
     if output.format() == Format::Table {
         output.set_condition_input(&whole)?;
         let Document { head: RingHead { nodes, .. }, mut lines, .. } = whole;
+        lines.extend(busiest);
         lines.extend(strip(&ring.partitions));
         output.document(&Document { kind: "ring", head: (), lines, items: nodes })?;
     } else {
@@ -96,7 +102,7 @@ struct ShareRow {
     /// Replicas that the node will hand off.
     replicas_out: usize,
     #[serde(skip)]
-    ideal: String,
+    target: String,
 }
 
 impl ShareRow {
@@ -122,14 +128,14 @@ impl ShareRow {
             replicas_out: count(&|partition| {
                 partition.next.is_some() && !is_next(partition) && partition.owners.contains(&id)
             }),
-            ideal: NodeForm::new(node, view).ideal(),
+            target: NodeForm::new(node, view).target(),
         }
     }
 }
 
 impl Item for ShareRow {
     const KIND: &str = "node";
-    const OPTIONAL: &[&str] = &["IDEAL", "PRIMARY", "WEIGHT"];
+    const OPTIONAL: &[&str] = &["TARGET", "PRIMARY", "WEIGHT"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ZONE", |row| cell(&row.zone)),
@@ -138,7 +144,7 @@ impl Item for ShareRow {
         Column::new("PRIMARY", |row: &Self| cell(row.replicas_first)),
         Column::new("REPLICAS", |row| cell(row.replicas)),
         Column::new("OWNED", |row| cell(percent(row.owned_permille))),
-        Column::new("IDEAL", |row| cell(&row.ideal)),
+        Column::new("TARGET", |row| cell(&row.target)),
         Column::new("IN", |row| cell(row.replicas_in).dash_if(row.replicas_in == 0)),
         Column::new("OUT", |row| cell(row.replicas_out).dash_if(row.replicas_out == 0)),
     ];
@@ -189,7 +195,7 @@ mod tests {
     fn printed(format: Format) -> String {
         let (mut output, out, _) = captured(Some(format), false);
         let replication = ReplicationForm::new(&sample::replication(), &sample::view());
-        print(&mut output, &sample::view(), &sample::ring(), &replication).unwrap();
+        print(&mut output, &sample::view(), &sample::ring(), &replication, Vec::new()).unwrap();
         out.text()
     }
 

@@ -34,10 +34,11 @@ use crate::units::percent;
 /// is N normal, J joining, L leaving, D draining or drained, X declared lost, or W waiting with an empty
 /// store.
 ///
-/// OWNED is the share of partitions that the node replicates. TARGET is its ideal share by weight, or its
-/// final share during a ring change. LOAD is the size of its records. HINTS counts writes that it holds for
+/// OWNED is the share of partitions that the node replicates. TARGET is its ideal share by weight, among the members
+/// that remain after a ring change. STORED is the size of its records. HINTS counts writes that it holds for
 /// other nodes. UNREPAIRED counts partitions awaiting anti-entropy repair since the node started; there, its
-/// "not found" responses do not count towards read quorums. METADATA is its cluster metadata version.
+/// "not found" responses do not count towards read quorums. METADATA is its cluster metadata version. On a terminal,
+/// these columns appear only when they show something.
 ///
 /// With several zones, nodes are grouped by zone, and a second table has the links between zones. RTT is the
 /// current round trip and MIN RTT the lowest recent one. HINTS counts the writes that wait in FROM for TO, and
@@ -158,7 +159,7 @@ struct StatusRow {
     zone: String,
     /// Thousandths of all partitions.
     owned_permille: u64,
-    /// The ideal share by weight, or the final share during a ring change.
+    /// The ideal share by weight, among the members that remain after a ring change.
     target_permille: u64,
     partitions_owned: u64,
     /// Absent if the node did not respond.
@@ -313,16 +314,9 @@ fn letter(status: MemberStatus) -> char {
 }
 
 fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeReport, ClientError>) -> StatusRow {
-    let Survey { map, snapshot, .. } = survey;
+    let map = &survey.map;
     let owned = map.replicas.iter().filter(|owners| owners.contains(&node.node)).count() as u64;
     let partitions = u64::from(map.partitions.count());
-    let target_permille = if snapshot.ring.iter().any(|partition| partition.next.is_some()) {
-        let lists =
-            snapshot.ring.iter().map(|partition| partition.next.as_ref().unwrap_or(&partition.owners));
-        lists.filter(|owners| owners.contains(&node.node)).count() as u64 * 1000 / partitions
-    } else {
-        node.ideal_millireplicas / partitions
-    };
     let is_cut_off = survey.is_cut_off(node.node);
     let (report, error) = match answer {
         Ok(status) => (Some(Reported::new(status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
@@ -340,7 +334,7 @@ fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeReport, ClientErro
         address: node.address.to_string(),
         zone: node.zone.to_string(),
         owned_permille: owned * 1000 / partitions,
-        target_permille,
+        target_permille: node.ideal_millireplicas / partitions,
         partitions_owned: owned,
         report,
         error,
@@ -366,7 +360,7 @@ impl Item for StatusRow {
         Column::new("ZONE", |row| cell(&row.zone)),
         Column::new("OWNED", |row| cell(percent(row.owned_permille))),
         Column::new("TARGET", |row| cell(percent(row.target_permille))),
-        Column::new("LOAD", |row| row.reported(|node| cell(format_bytes(node.stored_bytes)))),
+        Column::new("STORED", |row| row.reported(|node| cell(format_bytes(node.stored_bytes)))),
         Column::new("RECORDS", |row| row.reported(|node| cell(node.records))),
         Column::new("HINTS", |row| row.reported(|node| cell(node.hints))),
         Column::new("CONFLICTS", |row| row.reported(|node| cell(node.conflicts))),
@@ -382,6 +376,24 @@ impl Item for StatusRow {
         Column::wide("DISK FREE", |row| row.reported(|node| cell(format_bytes(node.disk_free_bytes)))),
     ];
     const OPTIONAL: &[&str] = &["METADATA", "CONFLICTS", "TARGET", "UNREPAIRED"];
+
+    fn uneventful(rows: &[Self]) -> Vec<&'static str> {
+        let reports = || rows.iter().filter_map(|row| row.report.as_ref());
+        let is_on_target =
+            |row: &Self| row.owned_permille.abs_diff(row.target_permille) * 20 <= row.target_permille;
+        let columns = [
+            ("ZONE", rows.array_windows().all(|[one, next]| one.zone == next.zone)),
+            ("TARGET", rows.iter().all(is_on_target)),
+            ("HINTS", reports().all(|node| node.hints == 0)),
+            ("CONFLICTS", reports().all(|node| node.conflicts == 0)),
+            ("UNREPAIRED", reports().all(|node| node.partitions_uncompared == 0)),
+            (
+                "METADATA",
+                reports().zip(reports().skip(1)).all(|(one, next)| one.state_version == next.state_version),
+            ),
+        ];
+        columns.into_iter().filter(|(_, is_uneventful)| *is_uneventful).map(|(heading, _)| heading).collect()
+    }
 
     fn name(&self) -> String {
         self.name.clone()

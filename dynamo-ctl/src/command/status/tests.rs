@@ -202,19 +202,12 @@ fn a_node_cut_off_from_its_peers_is_down() {
 }
 
 #[test]
-fn targets_follow_a_running_ring_change() {
-    // n4 was declared lost, so its partitions move to the other nodes.
-    let next = |partition: &PartitionView| {
-        partition.owners.contains(&NodeId(4)).then(|| (1..=3).map(NodeId).collect::<Vec<NodeId>>())
-    };
-    let partitions = ring().partitions.into_iter();
-    let partitions = partitions.map(|partition| PartitionView { next: next(&partition), ..partition });
-    let ring = RingView { partitions: partitions.collect(), ..ring() };
-    let reported = || answers((1..=4).map(|number| Ok(status(number, 0))).collect());
-    let changing = result_of(reported(), &view(), ring);
-    let targets: Vec<u64> = changing.items.iter().map(|line| line.target_permille).collect();
-    assert_eq!(targets, [1000, 1000, 1000, 0]);
-    assert!(result(reported()).items.iter().all(|line| line.target_permille == 750), "by weight");
+fn a_terminal_has_only_the_columns_that_show_something() {
+    let mut rows = result(answers((1..=4).map(|number| Ok(status(number, 0))).collect())).items;
+    assert_eq!(StatusRow::uneventful(&rows), ["ZONE", "TARGET", "CONFLICTS", "UNREPAIRED", "METADATA"]);
+    rows[3].target_permille = 0;
+    rows[2].zone = "z2".into();
+    assert_eq!(StatusRow::uneventful(&rows), ["CONFLICTS", "UNREPAIRED", "METADATA"]);
 }
 
 #[test]
