@@ -182,6 +182,13 @@ impl Ui {
                 let next = at.map_or(0, |at| offset_clamped(at, down, rows.len()));
                 self.node = rows.get(next).map(|row| row.address.clone());
             }
+            Pane::NodeDetail if right != 0 => {
+                let shown = self.node.as_ref().or(model.node_graphs.as_ref().map(|graphs| &graphs.address));
+                let rows = &model.nodes.rows;
+                let at = rows.iter().position(|row| Some(&row.address) == shown).unwrap_or(0);
+                self.node = rows.get(offset_clamped(at, right, rows.len())).map(|row| row.address.clone());
+                self.line = 0;
+            }
             // The lines of the overview have no cursor.
             Pane::Latency if self.pane == Pane::Overview => {}
             Pane::Latency => {
@@ -277,9 +284,10 @@ impl App {
         };
     }
 
-    /// Records the scales of the frame just drawn, so that the next frame can reuse them.
+    /// Records the scales and the ranking of the frame just drawn, so that the next frame can reuse them.
     pub fn after_draw(&mut self, model: &Model) {
         self.scales = [model.reads.scale, model.writes.scale];
+        self.ranking = model.ring.busiest.iter().map(|busy| busy.range).collect();
     }
 
     /// Applies an action from a key, click or command. `model` is the one on screen.
@@ -489,7 +497,10 @@ fn commands() -> Vec<Candidate> {
         text: action.name().to_owned(),
         description: action.description().to_owned(),
     };
-    Action::all().map(candidate).collect()
+    let mut actions = Vec::from_iter(Action::all());
+    // Most views have no other key that a newcomer would know.
+    actions.sort_by_key(|action| !matches!(action, Action::Show(_)));
+    actions.into_iter().map(candidate).collect()
 }
 
 /// Offsets an index, clamping it to `0..count`.

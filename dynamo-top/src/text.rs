@@ -32,6 +32,12 @@ pub fn rate(rate: Option<f64>) -> String {
     digits
 }
 
+/// The text with a capital letter at its start.
+pub fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
 /// A count and its noun: `1 range`, `7 ranges`.
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })

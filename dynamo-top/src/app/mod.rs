@@ -74,6 +74,8 @@ pub struct App {
     pub baseline: Option<Baseline>,
     /// The latency scales of the last frame, for reads and writes.
     pub scales: [Option<Scale>; 2],
+    /// The busiest ranges of the last frame, in their order.
+    pub ranking: Vec<u8>,
     /// This process's resource usage, if measured.
     pub cost: Option<ResourceUsage>,
     /// Errors in dynamo-top itself, shown as findings.
@@ -91,6 +93,7 @@ impl App {
             clock: Clock::default(),
             baseline: None,
             scales: [None, None],
+            ranking: Vec::new(),
             cost: None,
             notices: Vec::new(),
             ui: Ui::new(skin),

@@ -1,7 +1,12 @@
 //! Load and errors by client, summed over all nodes.
 
 use dynamo_types::wire::clients::ClientStats;
+use std::net::SocketAddr;
+
+use dynamo_ops::clients::merge_clients;
 use serde::Serialize;
+
+use crate::state::clock::Mode;
 
 use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
@@ -68,6 +73,15 @@ impl Clients {
         let rows = summary.clients.iter().map(|client| row(client, &summary)).collect();
         (summary.nodes > 0).then_some(Self { at_ms, nodes: summary.nodes, rows, omitted: summary.omitted })
     }
+}
+
+/// The clients of one node, busiest first. History holds only those of the whole cluster.
+pub fn of_node(scene: &Scene<'_>, address: SocketAddr) -> Option<Vec<ClientRow>> {
+    let report =
+        scene.app.state.latest.source(address).clients().filter(|_| scene.app.clock.mode() == Mode::Live)?;
+    let clients = merge_clients([report]);
+    let active = clients.iter().filter(|client| client.connections > 0 || client.recent.requests > 0);
+    Some(active.map(|client| row(client, &ClientSummary::default())).collect())
 }
 
 fn row(client: &ClientStats, summary: &ClientSummary) -> ClientRow {

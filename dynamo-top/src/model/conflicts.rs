@@ -4,7 +4,7 @@ use dynamo_client::{Key, Name};
 use dynamo_types::wire::conflict::{Cause, Conflict};
 use serde::Serialize;
 
-use crate::input::poller::Version;
+use crate::input::poller::{PathChange, Version};
 use crate::model::scene::Scene;
 use crate::text;
 
@@ -45,6 +45,8 @@ pub struct ConflictDetail {
     pub error: Option<String>,
     /// Oldest first.
     pub rows: Vec<VersionRow>,
+    /// What they changed, by path.
+    pub changes: Vec<PathChange>,
 }
 
 /// One sibling.
@@ -93,7 +95,8 @@ impl ConflictDetail {
     pub fn of(scene: &Scene<'_>) -> Option<Self> {
         let selected = scene.app.ui.conflict.as_ref()?;
         let (bucket, key) = selected.clone();
-        let mut detail = Self { bucket, key, at_ms: None, error: None, rows: Vec::new() };
+        let mut detail =
+            Self { bucket, key, at_ms: None, error: None, rows: Vec::new(), changes: Vec::new() };
         if let Some((at_ms, read)) = &scene.app.state.reports.versions
             && read.key == *selected
         {
@@ -103,6 +106,7 @@ impl ConflictDetail {
                 |version: &&Version| version.expires_ms.is_none_or(|expires_ms| expires_ms > *at_ms);
             let versions = read.result.iter().flatten().filter(is_live);
             detail.rows = versions.map(|version| version_row(scene, version, *at_ms)).collect();
+            detail.changes.clone_from(&read.changes);
         }
         Some(detail)
     }

@@ -30,6 +30,9 @@ pub struct FindingRow {
     pub details: Vec<String>,
     /// Whether it is caused by the nearest preceding finding that is not a symptom.
     pub symptom: bool,
+    /// Whether its text gives the effect on clients, and the cause.
+    #[serde(skip)]
+    pub is_explained: bool,
     /// The Unix time at which it began, if known.
     pub since_ms: Option<u64>,
     /// When it ended; `None` while it lasts.
@@ -52,7 +55,7 @@ impl FindingRow {
             node: finding.node.clone(),
             zones: finding.zones.clone(),
             command: format!("{ctl} {}", finding.command),
-            steps: if finding.is_past() || finding.is_symptom {
+            steps: if finding.is_past() || (finding.is_symptom && !finding.is_explained) {
                 Vec::new()
             } else {
                 commands.iter().map(|step| step.prompted(ctl)).collect()
@@ -60,6 +63,7 @@ impl FindingRow {
             line: commands.iter().map(from_here).collect::<Vec<_>>().join(" && "),
             details: finding.evidence.iter().cloned().chain(advice).collect(),
             symptom: finding.is_symptom,
+            is_explained: finding.is_explained,
             since_ms: finding.since_ms,
             until_ms: finding.until_ms,
         }

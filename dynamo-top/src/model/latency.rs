@@ -3,8 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use crate::tui::widget::paint::number;
+use dynamo_ops::findings::Criteria;
 use dynamo_ops::verdict::Verdict;
 use dynamo_types::id::NodeId;
+use dynamo_types::wire::service::TARGET_US;
 use dynamo_types::wire::telemetry::{Histogram, OperationSample};
 use serde::Serialize;
 
@@ -60,6 +63,15 @@ pub struct Latency {
     /// Whether any request failed, for each axis column.
     #[serde(skip)]
     pub failures: Vec<bool>,
+    /// The axis columns in which a node with clients stalled, and for how many microseconds.
+    #[serde(skip)]
+    pub stalls: Vec<(usize, u64)>,
+    /// The line in the heat map: the target, unless the operator has set an alert threshold.
+    #[serde(skip)]
+    pub line_us: u64,
+    /// The share of the window's requests that took longer.
+    #[serde(skip)]
+    pub over_line: Option<f64>,
 }
 
 /// Acknowledgements of one rank.
@@ -117,8 +129,14 @@ impl Latency {
             let reported = &scene.app.state.reports.failures;
             coordinated > Some(0) || reported.any_between(kind, from_ms, from_ms + scene.axis.step_ms)
         };
+        let is_default = objective_us == Criteria::default().objective_ms * 1_000;
+        let line_us = if is_default { TARGET_US } else { objective_us };
+        let stalls = scene.app.state.reports.readings.stalls_since(scene.axis.from_ms);
         Self {
             kind,
+            stalls: stalls.filter_map(|(at_ms, us)| Some((scene.axis.column_of(at_ms)?, us))).collect(),
+            line_us,
+            over_line: (!window.is_empty()).then(|| window.longer_than(number(line_us)) / count),
             done_per_s: rate(|operations| operations.done),
             failed_per_s: rate(|operations| operations.failed),
             unknown_per_s: rate(|operations| operations.unknown),

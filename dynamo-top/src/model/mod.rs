@@ -16,6 +16,7 @@ pub mod maintenance;
 pub mod matrix;
 pub mod moves;
 pub mod node_detail;
+pub mod node_graphs;
 pub mod nodes;
 pub mod range_detail;
 pub mod ring;
@@ -82,6 +83,8 @@ pub struct Model {
     pub slowlog: Option<slow_log::SlowRequests>,
     /// Resources and links of nodes.
     pub node_detail: Option<Vec<node_detail::NodeDetail>>,
+    #[serde(skip)]
+    pub node_graphs: Option<node_graphs::NodeGraphs>,
     pub largest_keys: Option<buckets::LargestKeys>,
     pub range_detail: Option<range_detail::RangeDetail>,
     /// Keys with siblings.
@@ -115,6 +118,9 @@ impl Model {
             buckets: scene.shows(Pane::Buckets).then(|| buckets::Buckets::of(scene)).flatten(),
             slowlog: is_open(Pane::Slowlog).then(|| slow_log::SlowRequests::of(scene)).flatten(),
             node_detail: is_open(Pane::NodeDetail).then(|| node_detail::of(scene, &nodes)),
+            node_graphs: matches!(scene.pane, Some(Pane::Nodes | Pane::NodeDetail))
+                .then(|| node_graphs::NodeGraphs::of(scene, &nodes))
+                .flatten(),
             largest_keys: is_open(Pane::LargestKeys).then(|| buckets::LargestKeys::of(scene)),
             range_detail: is_open(Pane::RangeDetail)
                 .then(|| range_detail::RangeDetail::of(scene, ring.cursor)),

@@ -50,6 +50,9 @@ pub struct NodeRow {
     /// Whether a finding reports it as slow, or it has just kept clients waiting in a stall.
     #[serde(skip)]
     pub is_slow: bool,
+    /// Whether it sheds its clients, so that it can be stopped.
+    #[serde(skip)]
+    pub is_draining: bool,
     /// The time since its last sample, unless it is live.
     pub silent_ms: Option<u64>,
     /// The error of the last poll.
@@ -218,6 +221,7 @@ impl NodeRow {
     /// [`Self::state`] in words.
     pub fn state_label(&self) -> String {
         let words = self.state.chars().filter_map(|letter| match letter {
+            'U' if self.is_draining => Some("draining"),
             'U' if self.is_slow => Some("slow"),
             'S' => Some("stale"),
             'D' if self.is_cut_off => Some("cut off"),
@@ -341,6 +345,7 @@ impl NodeRow {
         self.conflicts = Some(state.store.conflicts);
         self.resident_bytes = state.resident_bytes;
         self.state_version = Some(state.state_version);
+        self.is_draining = state.is_draining;
     }
 
     fn fill_series(&mut self, scene: &Scene<'_>, node: NodeId) {

@@ -11,10 +11,13 @@ pub fn of(scene: &Scene<'_>) -> Verdicts {
     let mut verdicts = Verdicts::default();
     let mut lacks_report = false;
     for (address, source) in &scene.nodes {
-        let Some(node) = source.node.filter(|node| scene.is_in_service(*node)) else { continue };
+        let Some(node) = source.node else { continue };
         let name = scene.name(node);
         let report = scene.service(*address);
-        if !scene.is_reporting(node) {
+        if !scene.is_in_service(node) {
+            // A node that has not joined refuses the clients that a load balancer sends to it.
+            report.iter().filter(|_| scene.is_live(node)).for_each(|report| verdicts.add(&name, report));
+        } else if !scene.is_reporting(node) {
             if report.is_none_or(ServiceReport::has_clients) {
                 verdicts.doubt(&name, Reason::Silent);
             }

@@ -9,6 +9,7 @@ pub mod event_log;
 pub mod failures;
 pub mod history;
 pub mod node;
+pub mod readings;
 pub mod replica_stats;
 pub mod reports;
 pub mod scale;

@@ -23,6 +23,7 @@ use crate::input::poller::{Response, Scan, Versions};
 use crate::state::conflicts;
 use crate::state::failures::Failures;
 use crate::state::node::NodeState;
+use crate::state::readings::Readings;
 use crate::state::slow_log::SlowLog;
 use crate::state::timeline::Timeline;
 
@@ -122,6 +123,7 @@ pub struct Reports {
     pub conflicts: Rounds<Vec<Conflict>>,
     pub slow_log: SlowLog,
     pub failures: Failures,
+    pub readings: Readings,
     /// Rebuilds, hinted handoff, transfers and repairs.
     pub background: Timeline<Vec<Activity>>,
     pub clients: Rounds<ClientSummary>,
@@ -157,6 +159,7 @@ impl Reports {
                     self.replication.record(at_ms, &report);
                 }
                 Report::Service(report) => self.failures.ingest(at_ms, &report),
+                Report::Evidence(evidence) => self.readings.ingest(at_ms, from, *evidence),
                 Report::SlowLog(page) => self.slow_log.ingest(page, source.correction_ms),
                 _ => {}
             }

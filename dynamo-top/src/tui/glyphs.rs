@@ -141,6 +141,11 @@ impl Glyphs {
         self.pick('-', '-', '┄')
     }
 
+    /// Whether lines are drawn with dots. Otherwise each line has a letter.
+    pub fn has_dots(self) -> bool {
+        matches!(self, Self::Braille | Self::Blocks)
+    }
+
     pub fn vertical_line(self) -> char {
         self.pick('|', '│', '│')
     }

@@ -162,7 +162,7 @@ impl Pane {
 pub const NODE_COLUMNS: [Column; 25] = [
     Column::text("NODE", 6, 21),
     Column::text("STATE", 5, 15),
-    Column::numeric("OWN%", 5).drop_order(5),
+    Column::numeric("OWNED", 5).drop_order(5),
     Column::numeric("STORED", 6).drop_order(4),
     Column::text("LOAD", 8, 24).drop_order(1),
     Column::numeric("SERVED/S", 8).drop_order(1),

@@ -4,18 +4,19 @@ use dynamo_types::wire::conflict::Cause;
 use jiff::tz::TimeZone;
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, Frame, rows, split};
+use super::canvas::{Canvas, FRAME_ROWS, Frame, rows, split};
 use super::findings::wrap_command;
 use super::listing::{self, Listing, Row};
 use super::value::Value;
 use crate::app::ui::Ui;
+use crate::input::poller::PathChange;
 use crate::model::Model;
 use crate::model::conflicts::{ConflictRow, VersionRow};
 use crate::state::clock::Mode;
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::table::Column;
+use crate::tui::widget::table::{Cell, Column};
 
 const KEYS: [(&str, Column); 6] = [
     ("bucket", Column::text("BUCKET", 10, 32).drop_order(1)),
@@ -33,6 +34,9 @@ const VERSIONS: [(&str, Column); 5] = [
     ("bytes", Column::numeric("BYTES", 5).drop_order(2)),
     ("value", Column::text("VALUE", 16, 300)),
 ];
+
+/// The headings of the versions in the table of changes.
+const NUMBERS: [&str; 6] = ["#1", "#2", "#3", "#4", "#5", "#6"];
 
 /// The conflicts pane.
 pub fn listing(model: &Model) -> Listing {
@@ -125,6 +129,38 @@ fn version_row(row: &VersionRow) -> Row {
     }
 }
 
+/// Draws what each version changed, by path. Versions are numbered from the oldest.
+fn draw_changes(canvas: &mut Canvas<'_>, area: Rect, changes: &[PathChange]) {
+    let versions = changes.first().map_or(0, |change| change.versions.len());
+    let shown = versions.min(NUMBERS.len());
+    let description = if shown < versions {
+        format!("the oldest {shown} versions")
+    } else {
+        "#1 is the oldest version".to_owned()
+    };
+    let inner = canvas.title(area, Pane::Conflicts, "Changes", &description);
+    let mut columns = vec![Column::text("PATH", 11, 60), Column::text("ANCESTOR", 8, 30).drop_order(1)];
+    columns.extend(
+        (2..)
+            .zip(NUMBERS)
+            .take(shown)
+            .map(|(order, title)| Column::text(title, 8, 30).drop_order(if order < 4 { 0 } else { order })),
+    );
+    columns.push(Column::text("MERGED", 11, 30));
+    let cells = |change: &PathChange| {
+        let role = if change.merged.is_some() { Role::Good } else { Role::Warn };
+        let version = |version: &Option<String>| match version {
+            Some(text) => Cell::text(text.clone()).role(role),
+            None => Cell::text("-").role(Role::Dim),
+        };
+        let mut cells = vec![Cell::text(change.path.clone()), Cell::text(change.ancestor.clone())];
+        cells.extend(change.versions.iter().take(shown).map(version));
+        cells.push(Cell::text(change.merged.as_deref().unwrap_or("! undecided")).role(role));
+        cells
+    };
+    canvas.table(inner, &columns, &changes.iter().map(cells).collect::<Vec<_>>(), (None, None), |_| None);
+}
+
 /// Draws the versions above the command that resolves them.
 pub fn draw_detail(canvas: &mut Canvas<'_>, area: Rect) {
     let mut command = wrap_command(&format!("$ {}", canvas.command), area.width);
@@ -138,7 +174,14 @@ pub fn draw_detail(canvas: &mut Canvas<'_>, area: Rect) {
         .is_some_and(|detail| detail.rows.len() > 1 || detail.error.is_some() || detail.at_ms.is_none());
     let height = if is_unresolved && area.height > 5 { rows(command.len() + 1) } else { 0 };
     let (upper, lower) = split(area, area.height - height);
-    listing::draw(canvas, upper, Pane::ConflictDetail);
+    let detail = canvas.model.conflict_detail.as_ref().filter(|detail| !detail.changes.is_empty());
+    let paths = detail.map_or(0, |detail| rows(detail.changes.len()).saturating_add(FRAME_ROWS));
+    let paths = Some(paths.min(upper.height / 2)).filter(|height| *height > FRAME_ROWS).unwrap_or(0);
+    let (versions, changes) = split(upper, upper.height - paths);
+    listing::draw(canvas, versions, Pane::ConflictDetail);
+    if let Some(detail) = detail {
+        draw_changes(canvas, changes, &detail.changes);
+    }
     let advice = "merges the changes, and asks about those that overlap";
     let rest = canvas.frame(
         lower,

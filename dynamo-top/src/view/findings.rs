@@ -48,13 +48,14 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     rest
 }
 
-/// What clients suffer now comes first. That is a critical symptom, such as failing reads, and then the causes.
+/// What clients suffer now comes first. That is a critical symptom, such as failing reads, or an explained one.
 fn rank(finding: &FindingRow) -> impl Ord + use<> {
     let is_critical = finding.severity == Severity::Critical;
     (
         finding.severity == Severity::Note,
         finding.until_ms.is_some(),
         !is_critical,
+        !finding.is_explained,
         finding.symptom != is_critical,
     )
 }

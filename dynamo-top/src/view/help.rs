@@ -8,10 +8,10 @@ use crate::tui::keymap::{Context, Keymap};
 use crate::tui::widget::help::Help;
 
 /// Defines the columns of the node table.
-pub(super) const GLOSSARY: [&str; 14] = [
+const GLOSSARY: [&str; 14] = [
     "STATE      stale: no data for 3 s; down: for 10 s;",
     "           catch-up: first repair since startup is running",
-    "OWN%       share of partitions with a replica on the node",
+    "OWNED      share of partitions with a replica on the node",
     "STORED     size of its records in bytes",
     "SERVED/S   its responses as a replica, which LOAD draws;",
     "           the bar changes above the node's fair share",
@@ -25,13 +25,25 @@ pub(super) const GLOSSARY: [&str; 14] = [
     "...        no data",
 ];
 
+const RING: [&str; 8] = [
+    "THE RING   256 token ranges, clockwise from the top",
+    "bars       requests of a range; the period grows to 60 s",
+    "           when there are few",
+    "amber bar  over 3 times the mean; its number is its rank",
+    "inner line ranges that move, that have no spare replica",
+    "           (amber), or that the selected node owns",
+    "THE CHARTS an upright bar is a stall of a node, drawn to its",
+    "           length; letters are events, which pane 4 names",
+];
+
 /// Draws the overlay on top of the current pane.
 pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     canvas.hits.clear();
     let sections = keymap.help(Context::Pane(canvas.ui.pane));
     let marks =
         format!("{}          a range without a quorum, or failed requests", canvas.skin.glyphs.lost());
-    let notes: Vec<String> = GLOSSARY.into_iter().map(str::to_owned).chain([marks]).collect();
+    let notes: Vec<String> =
+        RING.into_iter().chain([marks.as_str(), ""]).chain(GLOSSARY).map(str::to_owned).collect();
     let help = Help {
         title: "Help",
         sections: &sections,

@@ -102,8 +102,7 @@ impl Listing {
 
     /// The title as the screen shows it.
     pub fn name(&self) -> String {
-        let (first, rest) = self.title.split_at(self.title.len().min(1));
-        first.to_owned() + &rest.to_lowercase()
+        text::capitalised(&self.title.to_lowercase())
     }
 
     /// Draws only the table, in its default order and without a selection.

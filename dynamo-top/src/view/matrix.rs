@@ -1,5 +1,6 @@
 //! Draws the coordinator-by-replica latency matrix and the peer status matrix.
 
+use dynamo_types::wire::service::TARGET_US;
 use dynamo_types::wire::status::Liveness;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
@@ -9,8 +10,7 @@ use crate::model::matrix::Cell as PairStats;
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::matrix::{Cell, Matrix, Shade};
-use crate::tui::widget::paint::number;
+use crate::tui::widget::matrix::{Cell, Matrix};
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -42,9 +42,8 @@ fn latencies(canvas: &mut Canvas<'_>, area: Rect) {
     });
     let title = format!("Replica {kind}");
     let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{cursor_text}"));
-    let slowest = latencies.iter().flatten().flatten().map(net_p99_us).max().unwrap_or(0).max(1);
     let cells: Vec<Vec<Cell>> =
-        latencies.iter().map(|row| row.iter().map(|cell| shown(*cell, slowest)).collect()).collect();
+        latencies.iter().map(|row| row.iter().map(|cell| shown(*cell)).collect()).collect();
     let matrix = Matrix {
         corner: "coordinator",
         rows: &matrix.names,
@@ -62,13 +61,16 @@ fn net_p99_us(cell: &PairStats) -> u64 {
     cell.p99_us.unwrap_or(0).saturating_sub(cell.distance_us.unwrap_or(0))
 }
 
-fn shown(cell: Option<PairStats>, slowest_us: u64) -> Cell {
+fn shown(cell: Option<PairStats>) -> Cell {
     let Some(p99_us) = cell.and_then(|cell| cell.p99_us) else {
-        return Cell { text: "-".to_owned(), shade: Shade::Role(Role::Dim) };
+        return Cell { text: "-".to_owned(), role: Role::Dim };
     };
-    // Use a log scale, because latencies span orders of magnitude.
-    let level = number(cell.as_ref().map_or(0, net_p99_us)).ln_1p() / number(slowest_us).ln_1p();
-    Cell { text: text::millis(Some(p99_us)), shade: Shade::Heat(level) }
+    let role = match cell.as_ref().map_or(0, net_p99_us) {
+        us if us > TARGET_US => Role::Bad,
+        us if us > TARGET_US / 3 => Role::Warn,
+        _ => Role::Text,
+    };
+    Cell { text: text::millis(Some(p99_us)), role }
 }
 
 fn seen(canvas: &mut Canvas<'_>, area: Rect) {
@@ -83,7 +85,7 @@ fn seen(canvas: &mut Canvas<'_>, area: Rect) {
             Some(Liveness::Down) => ("D", Role::Bad),
             None => ("?", Role::Dim),
         };
-        Cell { text: text.to_owned(), shade: Shade::Role(role) }
+        Cell { text: text.to_owned(), role }
     };
     let cells: Vec<Vec<Cell>> = nodes
         .seen

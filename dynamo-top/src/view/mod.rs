@@ -2,6 +2,7 @@
 //!
 //! There is one submodule per pane. All draw on a [`Canvas`], below the header drawn by [`head`].
 
+mod backdrop;
 pub mod buckets;
 pub mod canvas;
 pub mod clients;
@@ -17,6 +18,7 @@ pub mod maintenance;
 pub mod matrix;
 pub mod moves;
 pub mod node_detail;
+mod node_graphs;
 pub mod nodes;
 pub mod overview;
 pub mod range_detail;
@@ -86,7 +88,8 @@ pub fn draw(
     let has_status_line = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
     let footer = u16::from(has_status_line || area.height >= HEIGHT_WITH_FOOTER);
     let body = head::draw(&mut canvas, Rect { height: area.height - footer, ..area });
-    pane(&mut canvas, body, ui.pane);
+    let own = backdrop::draw(&mut canvas, body, ui.pane);
+    pane(&mut canvas, own, ui.pane);
     if canvas.ui.shows_help {
         help::draw(&mut canvas, keymap, Rect { height: area.height - footer, ..area });
     }
@@ -111,7 +114,10 @@ pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
 pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
     let command = match ui.focused() {
         Pane::Overview | Pane::Nodes | Pane::NodeDetail => {
-            let selected = nodes::selected(model, ui);
+            let detailed = model.node_graphs.as_ref().filter(|_| ui.pane == Pane::NodeDetail);
+            let shown =
+                detailed.and_then(|node| model.nodes.rows.iter().find(|row| row.address == node.address));
+            let selected = shown.or(nodes::selected(model, ui));
             selected.map_or_else(|| "status".to_owned(), NodeRow::command)
         }
         Pane::Ring | Pane::RangeDetail => ring::command(model),
@@ -149,6 +155,7 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         Pane::Maintenance => maintenance::draw(canvas, area),
         Pane::Events => events::draw(canvas, area),
         Pane::Findings => findings::draw(canvas, area),
+        Pane::NodeDetail => node_detail::draw(canvas, area),
         Pane::RangeDetail => range_detail::draw(canvas, area),
         Pane::ConflictDetail => conflicts::draw_detail(canvas, area),
         _ => listing::draw(canvas, area, pane),

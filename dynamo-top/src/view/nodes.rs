@@ -5,9 +5,8 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 
 use super::canvas::{Canvas, FRAME_ROWS, Frame, below, rows, split, split_left};
-use super::help::GLOSSARY;
 use super::value::Value;
-use super::{listing, zones};
+use super::{listing, node_graphs, zones};
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
@@ -70,8 +69,10 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
         listing::section(canvas, left, Pane::Clients);
         listing::section(canvas, right, Pane::Buckets);
     }
-    if spare.height >= rows(GLOSSARY.len()) {
-        GLOSSARY.iter().fold(spare, |rest, line| canvas.line(rest, &format!("  {line}"), Role::Dim));
+    if let Some(node) = model.node_graphs.as_ref().filter(|_| spare.height >= node_graphs::HEIGHT_MIN)
+        && let Some(row) = model.nodes.rows.iter().find(|row| row.address == node.address)
+    {
+        node_graphs::draw(canvas, spare, node, &row.name);
     }
 }
 
@@ -270,7 +271,7 @@ fn cells(row: &NodeRow, scales: Scales) -> Vec<Cell> {
     vec![
         Cell::text(row.name.clone()),
         Cell::number(row.state_label(), Some(severity)).role(role),
-        number(Value::Share(row.owned_share)),
+        Cell::number(row.owned_share.map_or_else(|| text::UNKNOWN.to_owned(), percent), row.owned_share),
         counted(row.stored_bytes),
         bullet,
         rate(row.served_per_s),
@@ -279,11 +280,7 @@ fn cells(row: &NodeRow, scales: Scales) -> Vec<Cell> {
         rate(row.ops_per_s),
         latency(row.write_p99_us),
         latency(row.read_p99_us),
-        Cell::number(
-            row.decides_share
-                .map_or_else(|| text::UNKNOWN.to_owned(), |share| format!("{:.0}%", share * 100.0)),
-            row.decides_share,
-        ),
+        Cell::number(row.decides_share.map_or_else(|| text::UNKNOWN.to_owned(), percent), row.decides_share),
         hints,
         failures,
         rate(row.gets_per_s),
@@ -298,6 +295,10 @@ fn cells(row: &NodeRow, scales: Scales) -> Vec<Cell> {
         Cell::text(row.zone.clone().unwrap_or_default()),
         number(Value::Ms(row.uptime_ms)),
     ]
+}
+
+fn percent(share: f64) -> String {
+    format!("{:.0}%", share * 100.0)
 }
 
 fn warn_if(cell: Cell, warns: bool) -> Cell {

@@ -54,6 +54,17 @@ impl Section {
         sections.into_iter().filter(|(_, is_shown)| *is_shown).map(|(section, _)| section).collect()
     }
 
+    /// The pane that has it in full.
+    fn pane(self) -> Pane {
+        match self {
+            Self::Moves => Pane::Moves,
+            Self::Zones => Pane::Zones,
+            Self::Conditional => Pane::Latency,
+            Self::Events => Pane::Events,
+            Self::Listing(pane) => pane,
+        }
+    }
+
     /// The rows that it needs beside the ring.
     fn height(self, model: &Model) -> Option<u16> {
         match self {
@@ -76,6 +87,11 @@ impl Section {
 }
 
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
+    draw_without(canvas, area, Pane::Overview);
+}
+
+/// Leaves out the section that repeats a pane.
+pub(super) fn draw_without(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
     if area.width < WIDTH_MIN || area.height < HEIGHT_MIN {
         return draw_small(canvas, area);
     }
@@ -90,6 +106,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     latency::chart::draw(canvas, reads, OpKind::Reads);
 
     let mut sections = Section::all(canvas.model);
+    sections.retain(|section| section.pane() != pane);
     let in_band =
         if band.is_empty() { 0 } else { sections.len().min((band.width / SECTION_WIDTH).max(1).into()) };
     let places = Layout::horizontal(vec![Constraint::Fill(1); in_band]).split(band);

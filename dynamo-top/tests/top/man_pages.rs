@@ -24,7 +24,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "ring",
-                "Load across 256 token ranges, the busiest ranges and the hottest keys. The ring starts at the top and runs clockwise, and the length of a bar is proportional to its load. Ranges that differ only by chance are drawn at their mean, and those with three times the mean load are numbered. A track inside the ring marks the ranges that are moving, or those of the selected node. The cursor starts on the busiest range. The ASCII and console character sets get a bar chart instead.",
+                "Load across 256 token ranges, the busiest ranges and the hottest keys. The ring starts at the top and runs clockwise, and the length of a bar is proportional to its load. Ranges that differ only by chance are drawn at their mean, and those with three times the mean load are numbered. A track inside the ring marks the ranges that are moving or have no spare replica, or those of the selected node. The cursor starts on the busiest range. The ASCII and console character sets get a bar chart instead.",
             ),
             (
                 "range-detail",
@@ -32,11 +32,11 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "nodes",
-                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. The load bar draws SERVED/S, the responses that the node gives as a replica; a get or put takes up to N, an update of a counter, set or map up to 2N, and a conditional write up to 4N. Listings are not counted, but writes from another site are. REPLY-P99 covers those responses. COORD/S and the other percentiles cover the requests that it coordinates. WAITED-ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean, which with replicas per zone is that of the same zone; dynamo-ctl rebalance reduces it.",
+                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWNED is the share of partitions with a replica on the node, as in dynamo-ctl status. The load bar draws SERVED/S, the responses that the node gives as a replica; a get or put takes up to N, an update of a counter, set or map up to 2N, and a conditional write up to 4N. Listings are not counted, but writes from another site are. REPLY-P99 covers those responses. COORD/S and the other percentiles cover the requests that it coordinates. WAITED-ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean, which with replicas per zone is that of the same zone; dynamo-ctl rebalance reduces it.",
             ),
             (
                 "latency",
-                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. A row is labelled with its lower bound. The dashed line is the alert threshold. While there are conditional writes, their latency and contention appear below.",
+                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. A row is labelled with its lower bound. The dashed line is the target of 300 ms, or the alert threshold if one is set. While there are conditional writes, their latency and contention appear below.",
             ),
             (
                 "matrix",
@@ -54,7 +54,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "conflicts",
-                "Up to 500 keys with siblings from all buckets, most siblings first, with their age and likely cause. Enter reads a key's versions once, and shows the first 2 KiB of each value and the command that resolves them. An operator certificate shows the keys; the versions need a client or admin certificate in the profile. Values are never recorded or printed in batch mode.",
+                "Up to 500 keys with siblings from all buckets, most siblings first, with their age and likely cause. Enter reads a key's versions once, and shows the first 2 KiB of each value, what each version changed by path, and the command that resolves them. An operator certificate shows the keys; the versions need a client or admin certificate in the profile. Values are never recorded or printed in batch mode.",
             ),
             (
                 "clients",
@@ -70,7 +70,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "node-detail",
-                "Disk, memory, file descriptors, connections, uptime and compaction backlog of the selected node (or of all), and round-trip time, packet loss and MTU for each peer.",
+                "How the selected node differs from its peers, and five minutes of its reply times, disk syncs, load, CPU, memory and traffic beside their median. Its links, clients and events follow. The keys h and l show other nodes. Batch mode lists the resources and links of all nodes.",
             ),
             (
                 "zones",

@@ -249,6 +249,11 @@ fn versions_need_a_data_role_and_the_printed_command_resolves_them() {
     let mut top = open(&all_roles);
     let screen = top.wait_for_text("apples");
     assert!(screen.contains("pears"), "{screen}");
+    let changes = screen.split_once("ANCESTOR").unwrap().1;
+    assert!(
+        changes.contains("MERGED") && changes.contains("absent") && changes.contains("pears"),
+        "{screen}"
+    );
     let command = screen.rsplit_once("$ ").unwrap().1.lines().next().unwrap();
     lab.bash(command).expect_code(0);
     top.press("\r");

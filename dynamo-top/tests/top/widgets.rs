@@ -12,7 +12,7 @@ use dynamo_top::tui::widget::footer::{Footer, Hint};
 use dynamo_top::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use dynamo_top::tui::widget::help::Help;
 use dynamo_top::tui::widget::lines::{Lines, Series, decades};
-use dynamo_top::tui::widget::matrix::{self, Matrix, Shade};
+use dynamo_top::tui::widget::matrix::{self, Matrix};
 use dynamo_top::tui::widget::paint;
 use dynamo_top::tui::widget::ranks::{Decider, Rank, Ranks};
 use dynamo_top::tui::widget::ring::{self, Label, Range, Ring};
@@ -152,8 +152,16 @@ fn draw_lines(skin: Skin, area: Rect, buffer: &mut Buffer) {
         Series { values: &line(2e4, 6e5), role: Role::Warn, letter: '*' },
     ];
     let failures: Vec<_> = (0..60).map(|at| (20..26).contains(&at)).collect();
-    Lines { series: &series, failures: &failures, target_us: 3e5, decades: [3.0, 6.0], skin }
-        .render(area, buffer);
+    Lines {
+        series: &series,
+        failures: &failures,
+        stalls: &[(40, 5e5)],
+        marks: &[Mark { column: 10, letter: 'D', role: Role::Bad }],
+        target_us: 3e5,
+        decades: [3.0, 6.0],
+        skin,
+    }
+    .render(area, buffer);
 }
 
 #[test]
@@ -277,7 +285,7 @@ fn draw_matrix(skin: Skin, area: Rect, buffer: &mut Buffer) {
             (0..9u32)
                 .map(|column| matrix::Cell {
                     text: if row == column { "-".into() } else { format!("{}.{column}", row * 3) },
-                    shade: Shade::Heat(f64::from(row * column) / 64.0),
+                    role: if row * column > 32 { Role::Warn } else { Role::Text },
                 })
                 .collect()
         })
@@ -448,7 +456,7 @@ proptest! {
         Ring { ranges: &ranges, labels: &labels, centre: &[], skin }.render(area, &mut buffer);
         let series = [Series { values: &values, role: Role::Text, letter: '*' }];
         let decades = decades(values.iter().flatten().copied());
-        Lines { series: &series, failures: &vec![true; values.len()], target_us: 3e5, decades, skin }.render(area, &mut buffer);
+        Lines { series: &series, failures: &vec![true; values.len()], stalls: &[(cursor, 5e5)], marks: &[], target_us: 3e5, decades, skin }.render(area, &mut buffer);
         let buckets: Vec<Bucket> = values
             .windows(3)
             .filter_map(|w| Some(Bucket { low_us: w[0]?, high_us: w[1]?, count: w[2]? }))

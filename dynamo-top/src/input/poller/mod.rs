@@ -17,7 +17,7 @@ use dynamo_types::wire::control::Report;
 use tokio::task::JoinSet;
 
 pub use largest::{Scan, Scope};
-pub use versions::{Version, Versions};
+pub use versions::{PathChange, Version, Versions};
 pub use wall_clock::WallClock;
 
 /// A node that takes longer to respond counts as unresponsive.

@@ -1,6 +1,7 @@
 //! The token space as 256 equal ranges, each with its load, replicas and status.
 
 mod noise;
+mod ranking;
 mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -183,7 +184,10 @@ impl Ring {
         let hot = hot_ranges(&loads, &scene.app.settings.thresholds, owners);
         let rates: Vec<f64> = loads.iter().map(Load::ops_per_s).collect();
         let smoothed = noise::smooth(&rates, seconds.into());
-        let busiest = busiest(&rates, &smoothed, hottest_key, owners);
+        // Scripts get the exact order.
+        let before = if scene.is_complete() { &[] } else { scene.app.ranking.as_slice() };
+        let ranked = ranking::rank(&rates, seconds.into(), before);
+        let busiest = busiest(ranked, &rates, &smoothed, hottest_key, owners);
         let selected = scene.app.ui.range.and_then(|range| u8::try_from(range).ok());
         let cursor = selected.or(busiest.first().map(|busy| busy.range)).unwrap_or(0);
         let drawn = if scene.app.ui.by_bytes { as_bytes(&smoothed, &loads) } else { smoothed };
@@ -248,6 +252,7 @@ fn as_bytes(rates: &[f64], loads: &[Load]) -> Vec<f64> {
 }
 
 fn busiest(
+    ranked: Vec<(u8, f64)>,
     rates: &[f64],
     smoothed: &[f64],
     hottest_key: impl Fn(u8) -> Option<HotKey>,
@@ -255,9 +260,6 @@ fn busiest(
 ) -> Vec<BusyRange> {
     let total: f64 = rates.iter().sum();
     let spike_per_s = spike_per_s(smoothed);
-    let mut ranked: Vec<_> =
-        (0..=u8::MAX).zip(rates.iter().copied()).filter(|(_, rate)| *rate > 0.0).collect();
-    ranked.sort_by(|(_, one), (_, other)| other.total_cmp(one));
     let busy = |(range, ops_per_s): (u8, f64)| {
         let key = hottest_key(range);
         BusyRange {

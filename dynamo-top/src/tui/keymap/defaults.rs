@@ -12,10 +12,11 @@ pub(super) fn bindings() -> Vec<Binding> {
     let open = [Pane::Overview, Pane::Ring, Pane::Nodes, Pane::Latency, Pane::Buckets, Pane::Conflicts]
         .map(|pane| (Context::Pane(pane), Chord::key(KeyCode::Enter), Action::Open));
     let panes = keys.map(|(key, pane)| (Context::Global, Chord::letter(key), Action::Show(pane)));
-    let horizontal = [Pane::Overview, Pane::Ring, Pane::Matrix].into_iter().flat_map(|pane| {
-        [(Chord::letter('h'), Action::Left), (Chord::letter('l'), Action::Right)]
-            .map(|(chord, action)| (Context::Pane(pane), chord, action))
-    });
+    let horizontal =
+        [Pane::Overview, Pane::Ring, Pane::Matrix, Pane::NodeDetail].into_iter().flat_map(|pane| {
+            [(Chord::letter('h'), Action::Left), (Chord::letter('l'), Action::Right)]
+                .map(|(chord, action)| (Context::Pane(pane), chord, action))
+        });
     let hot = [Pane::Ring, Pane::RangeDetail]
         .map(|pane| (Context::Pane(pane), Chord::letter('n'), Action::NextHotRange));
     let help = [

@@ -2,7 +2,6 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
 use super::Skin;
@@ -12,24 +11,7 @@ use crate::tui::theme::Role;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Cell {
     pub text: String,
-    pub shade: Shade,
-}
-
-/// The style of a cell.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Shade {
-    Role(Role),
-    /// An intensity from 0 to 1.
-    Heat(f64),
-}
-
-impl Shade {
-    fn style(self, skin: Skin) -> Style {
-        match self {
-            Self::Role(role) => skin.style(role),
-            Self::Heat(level) => skin.theme.heat(level),
-        }
-    }
+    pub role: Role,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -69,7 +51,7 @@ impl Matrix<'_> {
         let available = area.width.saturating_sub(names);
         let columns = fit(self.columns.len().max(1));
         // Truncate headings if necessary, but never values.
-        let column = (available / columns).clamp(content, heading.max(content) + 1)
+        let column = (available / columns).clamp(content, heading.max(content) + 2)
             + u16::from(available / columns <= content);
         let fitting = usize::from(available / column.max(1)).min(self.columns.len());
         let rows = usize::from(area.height.saturating_sub(1)).min(self.rows.len());
@@ -115,9 +97,9 @@ impl Widget for &Matrix<'_> {
             for (position, (column, _)) in shown.clone().enumerate() {
                 let Some(cell) = self.cells.get(row).and_then(|cells| cells.get(column)) else { continue };
                 let style = if self.cursor == Some((row, column)) {
-                    cell.shade.style(self.skin).patch(self.skin.style(Role::Selected))
+                    self.skin.style(cell.role).patch(self.skin.style(Role::Selected))
                 } else {
-                    cell.shade.style(self.skin)
+                    self.skin.style(cell.role)
                 };
                 put(buf, area, (right(&plan, position, &cell.text), y), &cell.text, style);
             }

@@ -3,6 +3,7 @@
 
 pub mod bullet;
 pub mod footer;
+pub mod graph;
 pub mod heatmap;
 pub mod help;
 pub mod lines;

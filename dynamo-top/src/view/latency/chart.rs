@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget;
 
-use super::{compared, verdict};
+use super::{compared, marks, verdict};
 use crate::model::axis::WINDOW_COLUMNS;
 use crate::model::latency::{Latency, share};
 use crate::stats::op_kind::OpKind;
@@ -54,9 +54,21 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
         Series { values: &medians, role: Role::Accent, letter: '.' },
         Series { values: &quantiles(latency, 990), role: tail_role, letter: '*' },
     ];
-    let decades = decades(drawn.iter().copied());
+    let stalls =
+        latency.stalls.iter().filter_map(|(column, us)| Some((column.checked_sub(first)?, number(*us))));
+    let stalls = &Vec::from_iter(stalls);
+    let decades = decades(drawn.iter().copied().chain(stalls.iter().map(|(_, us)| *us)));
+    let marks = &marks(&canvas.model.axis, first);
     let failures = latency.failures.get(first..).unwrap_or_default();
-    (&Lines { series: &series, failures, target_us: number(TARGET_US), decades, skin: canvas.skin })
+    (&Lines {
+        series: &series,
+        failures,
+        stalls,
+        marks,
+        target_us: number(TARGET_US),
+        decades,
+        skin: canvas.skin,
+    })
         .render(plot, canvas.buf);
     draw_figures(canvas, figures, latency, tail_role);
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use dynamo_ops::findings::Check;
 use dynamo_ops::verdict::Standing;
+use dynamo_types::wire::service::TARGET_US;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget;
@@ -86,8 +87,9 @@ fn draw_legend(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Rect {
     let first = axis.columns.saturating_sub(visible).max(axis.unknown);
     let kinds: BTreeSet<_> =
         axis.markers.iter().filter(|marker| marker.column >= first).map(|marker| marker.kind).collect();
-    let over = latency.over_objective.map_or_default(|share| format!(" ({:.1}% over)", share * 100.0));
-    let alert = format!("alert threshold {}{over}", text::latency(Some(latency.objective_us)));
+    let over = latency.over_line.map_or_default(|share| format!(" ({:.1}% over)", share * 100.0));
+    let line = if latency.line_us == TARGET_US { "target" } else { "alert threshold" };
+    let alert = format!("{line} {}{over}", text::latency(Some(latency.line_us)));
     let mut entries: Vec<_> =
         kinds.into_iter().filter_map(|kind| Some((kind.marker()?, marker_role(kind)))).collect();
     if latency.columns.iter().skip(first).any(Option::is_none) {
@@ -152,10 +154,9 @@ pub fn verdict(canvas: &Canvas<'_>, kind: OpKind, available: u16) -> Span<'stati
     canvas.skin.span(fitting.map_or(sign.to_string(), |text| format!("{sign} {text}")), role)
 }
 
-/// The threshold of the `objective` finding, if it is within the chart's range.
+/// The target or the alert threshold, if it is within the chart's range.
 fn alert_line_us(latency: &Latency) -> Option<f64> {
-    Some(number(latency.objective_us))
-        .filter(|&us| latency.scale.is_none_or(|scale| us <= scale.bounds_us().1))
+    Some(number(latency.line_us)).filter(|&us| latency.scale.is_none_or(|scale| us <= scale.bounds_us().1))
 }
 
 /// The percentiles and their window.
@@ -180,14 +181,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
         latency.columns.iter().map(|column| column.as_ref().map(spread)).collect();
     let unknown = canvas.model.axis.unknown;
     let columns: Vec<Option<&[Bucket]>> = buckets.iter().skip(unknown).map(Option::as_deref).collect();
-    let mut markers: Vec<&Marker> = canvas.model.axis.markers.iter().collect();
-    // The last marker drawn in a column wins. Draw starts first, since "up" is more informative.
-    markers.sort_by_key(|marker| marker.kind != EntryKind::Start);
-    let mark = |marker: &Marker| {
-        let column = marker.column.checked_sub(unknown)?;
-        Some(Mark { column, letter: marker.kind.marker()?.0, role: marker_role(marker.kind) })
-    };
-    let marks: Vec<Mark> = markers.into_iter().filter_map(mark).collect();
+    let marks = marks(&canvas.model.axis, unknown);
     let ticks = ticks(canvas, &canvas.model.axis, unknown);
     let has_cursor = canvas.ui.focused() == Pane::Latency && canvas.ui.kind == latency.kind;
     let row = if has_cursor { canvas.ui.row } else { None };
@@ -202,6 +196,18 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
         skin: canvas.skin,
     };
     draw(canvas, &map);
+}
+
+/// The events from the column `first` on.
+fn marks(axis: &Axis, first: usize) -> Vec<Mark> {
+    let mut markers: Vec<&Marker> = axis.markers.iter().collect();
+    // The last marker drawn in a column wins. Draw starts first, since "up" is more informative.
+    markers.sort_by_key(|marker| marker.kind != EntryKind::Start);
+    let mark = |marker: &Marker| {
+        let column = marker.column.checked_sub(first)?;
+        Some(Mark { column, letter: marker.kind.marker()?.0, role: marker_role(marker.kind) })
+    };
+    markers.into_iter().filter_map(mark).collect()
 }
 
 fn spread(digest: &Digest) -> Vec<Bucket> {

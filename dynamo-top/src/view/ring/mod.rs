@@ -90,6 +90,7 @@ fn ranges_of(canvas: &Canvas<'_>) -> Vec<Range> {
             Some(Mark::NoQuorum) => (Role::Bad, Some(ring::Mark::NoQuorum)),
             _ if cell.is_on_selected_node => (usual, Some(ring::Mark::Track)),
             _ if has_selection => (Role::Gap, None),
+            Some(Mark::ShortQuorum) => (Role::Warn, Some(ring::Mark::Track)),
             Some(Mark::Transfer) => (Role::Transfer, Some(ring::Mark::Track)),
             _ => (usual, None),
         };
@@ -134,7 +135,7 @@ fn legend(canvas: &Canvas<'_>, available: u16) -> Vec<(String, Role)> {
         add(owned, "", &format!("on {}", node.name), Role::Accent);
     }
     add(ring.count(Mark::Transfer), "", "moving", Role::Transfer);
-    add(ring.count(Mark::ShortQuorum), "", "with no spare replica", Role::Text);
+    add(ring.count(Mark::ShortQuorum), "", "with no spare replica", Role::Warn);
     if canvas.ui.pane == Pane::Ring {
         let bound = if ring.knows_all_siblings { "" } else { "at least " };
         add(ring.count(Mark::Siblings), bound, "with siblings", Role::Text);

@@ -21,6 +21,8 @@ const RANGES: [Column; 6] = [
     Column::text("OWNERS", 20, 60).drop_order(2),
 ];
 
+const WIDTH_WITH_OWNERS: u16 = 64;
+
 const KEYS: [Column; 8] = [
     Column::text("BUCKET", 8, 16).drop_order(2),
     Column::text("KEY", 14, 32),
@@ -42,10 +44,21 @@ pub fn busiest(canvas: &mut Canvas<'_>, area: Rect) {
     let ring = &canvas.model.ring;
     let is_even = ring.busiest.first().is_some_and(|busy| !busy.is_spike);
     let note = if is_even { "none stands out" } else { "" };
-    let frame = Frame { name: "Busiest ranges", note: canvas.skin.span(note, Role::Dim), ..Frame::default() };
+    // A narrow table has no column for the owners.
+    let spike = ring.busiest.first().filter(|busy| busy.is_spike && area.width < WIDTH_WITH_OWNERS);
+    let owners = spike.map_or_default(|busy| format!("#1 is on {}", busy.owners.join(" ")));
+    let frame = Frame {
+        name: "Busiest ranges",
+        note: canvas.skin.span(note, Role::Dim),
+        footnote: canvas.skin.span(owners, Role::Dim),
+        ..Frame::default()
+    };
     let inner = canvas.frame(area, Pane::Ring, frame);
     if ring.busiest.is_empty() {
-        canvas.line(inner, " no requests were served", Role::Dim);
+        let rest = canvas.line(inner, " no requests were served", Role::Dim);
+        if !canvas.model.head.is_replay && canvas.model.head.up > 0 {
+            canvas.line(rest, &format!(" `{} bench` generates some", canvas.ctl), Role::Dim);
+        }
         return;
     }
     let rows: Vec<_> = (1..).zip(&ring.busiest).map(|(rank, busy)| range(rank, busy)).collect();

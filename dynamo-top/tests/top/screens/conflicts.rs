@@ -76,7 +76,8 @@ fn versions_stay_text_and_out_of_recordings_and_json() {
     };
     let result = Ok(vec![version(Some(b"[\"milk\"]\x1b[2J\xff".to_vec())), version(None)]);
     let empty = Response::new(START_MS + 10_100, address(1), Ok(Vec::new()));
-    let response = Response { versions: Some(Versions { key, result }), ..empty.clone() };
+    let response =
+        Response { versions: Some(Versions { key, result, changes: Vec::new() }), ..empty.clone() };
     assert_eq!(recording::write(&response), recording::write(&empty));
     app.update(Event::Response(response));
     assert_shows(

@@ -1,6 +1,7 @@
 //! Renders whole screens across sizes, panes, glyph sets and colour depths. `INSTA_UPDATE=always` updates the
 //! snapshots.
 
+mod comparison;
 mod conflicts;
 mod glance;
 mod labels;

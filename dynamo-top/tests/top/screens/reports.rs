@@ -249,7 +249,7 @@ fn a_client_with_few_but_costly_requests_ranks_first_by_work() {
 fn old_and_silent_nodes_have_no_reports() {
     let mut app = busy();
     let old = press(&mut app, "3jj\n");
-    assert!(old.contains("41MB used") && old.contains("no data yet"), "{old}");
+    assert!(old.contains("28.6MiB stored") && old.contains("no data"), "{old}");
     replay(&mut app, &Response::new(START_MS + 21_000, address(1), Err("timeout".into())));
     assert_eq!((model(&app).clients, model(&app).head.failures_per_s), (None, Some(0.0)));
     assert!(press(&mut fixture::one_died(), "3\n").contains("no data from node-3: no response"));

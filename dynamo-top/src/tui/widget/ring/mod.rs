@@ -38,7 +38,7 @@ const HEIGHT_MIN: u16 = 7;
 /// What is marked beside a range, so that its state does not depend on colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mark {
-    /// It is moving, or belongs to the selected node.
+    /// It is moving, has no spare replica, or belongs to the selected node.
     Track,
     NoQuorum,
 }
