@@ -1,5 +1,7 @@
 //! Formats numbers, durations and times to fit narrow columns. Unknown values appear as `...`.
 
+use std::fmt::Display;
+
 use dynamo_types::shell::is_plain;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -39,8 +41,8 @@ pub fn capitalised(text: &str) -> String {
 }
 
 /// A count and its noun: `1 range`, `7 ranges`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+pub fn counted<T: Display + PartialEq + From<u8>>(count: T, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == T::from(1) { "" } else { "s" })
 }
 
 /// An axis label for a latency that is a round number: `0.1 ms`, `300 ms`, `1 s`.

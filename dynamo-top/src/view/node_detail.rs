@@ -150,8 +150,8 @@ fn facts(row: &NodeRow, node: &NodeDetail) -> Vec<String> {
         node.uptime_ms.map(|uptime_ms| format!("up {}", text::duration(uptime_ms))),
         bytes(row.stored_bytes, "stored"),
         bytes(node.disk_free_bytes, "free"),
-        row.hints.map(|hints| format!("{hints} hints")),
-        node.at_ms.map(|_| format!("{open} connections")),
+        row.hints.map(|hints| text::counted(hints, "hint")),
+        node.at_ms.map(|_| text::counted(open, "connection")),
         node.compaction_backlog.map(|backlog| format!("compaction backlog {backlog}")),
         descriptors.map(|(open, limit)| format!("{open} of {limit} file descriptors")),
     ];

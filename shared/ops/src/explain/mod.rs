@@ -77,11 +77,14 @@ pub fn lateness(witnesses: &[Witness<'_>]) -> Option<Explanation> {
     let user = requests::costly_user(&present);
     let delay_us =
         nodes::usual(witnesses, Figure::SchedulingDelay).filter(|us| *us >= Figure::SchedulingDelay.floor());
+    // Idle nodes wait for a CPU because of other programs.
+    let is_saturated =
+        delay_us.is_some() && nodes::usual(witnesses, Figure::Cpu) >= Some(Figure::Cpu.floor());
     let node = suspect(witnesses, &late, delay_us.is_some())
         .filter(|node| !user.as_ref().is_some_and(|user| user.is_on(node.name)));
     let cause = node
         .and_then(|node| node.cause())
-        .or_else(|| user.or_else(|| requests::flood(&present, delay_us.is_some())).map(|user| user.cause()))
+        .or_else(|| user.or_else(|| requests::flood(&present, is_saturated)).map(|user| user.cause()))
         .or_else(|| common_cause(&all, &late, delay_us))?;
     Some(Explanation { effect: effect(witnesses, |outcomes| outcomes.late, "are late")?, cause })
 }

@@ -175,34 +175,38 @@ pub(super) fn in_common(troubled: &[Request<'_>], others: &[Request<'_>]) -> Opt
 pub(super) fn costly_user<'a>(all: &[Request<'a>]) -> Option<User<'a>> {
     [Resource::Bytes, Resource::Work].into_iter().find_map(|resource| {
         let used = shares(all, |request| resource.of(request));
-        let mut common = used.into_iter().filter(|(_, share)| *share >= COMMON_PERCENT);
-        common.find_map(|(property, _)| User::of(all, resource, property).filter(|user| user.is_costly(all)))
+        let common = used.into_iter().filter(|(_, share)| *share >= COMMON_PERCENT);
+        let mut users = common.map(|(property, _)| User::of(all, resource, property));
+        users.find(|user| user.uses_much() && user.is_costly(all))
     })
 }
 
-/// One client of several that causes most of the work. If the nodes lack CPU time, any kind of request can be the one.
-pub(super) fn flood<'a>(all: &[Request<'a>], is_starved: bool) -> Option<User<'a>> {
-    let is_candidate = |property: &Property<'_>| match property {
-        Property::Client(_) => true,
-        Property::Node(_) => false,
-        _ => is_starved,
-    };
+/// One client of several that causes most of the work. If the nodes are saturated, any kind of request can be the one,
+/// even if its estimated work is low.
+pub(super) fn flood<'a>(all: &[Request<'a>], is_saturated: bool) -> Option<User<'a>> {
     let work = shares(all, |request| Resource::Work.of(request));
-    let mut floods =
-        work.into_iter().filter(|(property, share)| *share >= FLOOD_PERCENT && is_candidate(property));
+    let mut floods = work.into_iter().filter(|(_, share)| *share >= FLOOD_PERCENT);
     floods.find_map(|(property, _)| {
-        User::of(all, Resource::Work, property).filter(|user| user.requests.len() < all.len())
+        let user = User::of(all, Resource::Work, property);
+        let is_harmful = match property {
+            Property::Node(_) => false,
+            Property::Client(_) => is_saturated || user.uses_much(),
+            _ => is_saturated,
+        };
+        (is_harmful && user.requests.len() < all.len()).then_some(user)
     })
 }
 
 impl<'a> User<'a> {
-    /// `None` if these requests use too little to matter.
-    fn of(all: &[Request<'a>], resource: Resource, property: Property<'_>) -> Option<Self> {
+    fn of(all: &[Request<'a>], resource: Resource, property: Property<'_>) -> Self {
         let requests: Vec<_> = all.iter().filter(|request| request.has(property)).copied().collect();
         let used = sum(&requests, |request| resource.of(request));
         let percent = percent(used, sum(all, |request| resource.of(request)));
-        let per_second = used / 1_000_000;
-        (per_second >= resource.floor()).then_some(Self { resource, requests, percent, per_second })
+        Self { resource, requests, percent, per_second: used / 1_000_000 }
+    }
+
+    fn uses_much(&self) -> bool {
+        self.per_second >= self.resource.floor()
     }
 
     /// Whether each of its requests costs far more than the others do.

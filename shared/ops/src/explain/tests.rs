@@ -136,6 +136,10 @@ fn one_kind_of_request_is_named_if_the_nodes_lack_cpu_time_and_it_goes_on() {
     };
     assert!(!is_named(&cluster));
     cluster.iter_mut().for_each(|evidence| lately(evidence, |reading| reading.scheduling_delay_us = 3_000));
+    assert!(explained(&cluster, lateness).unwrap().contains("most nodes wait 3.0ms for a CPU"));
+    for evidence in &mut cluster {
+        lately(evidence, |reading| reading.cpu_us = 600_000);
+    }
     lately(&mut cluster[2], |reading| reading.stall_us = 200_000);
     cluster[2].requests.extend((0..9).map(|_| request(3, "shop", "set", "cart:x", Ending::Late, 30)));
     assert!(is_named(&cluster), "a starved node stalls by chance");

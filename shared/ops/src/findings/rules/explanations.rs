@@ -30,9 +30,7 @@ fn lateness(witnesses: &[Witness<'_>], findings: &mut Vec<Diagnosis>) {
     let Some(finding) = current(findings, &[Check::Objective]) else { return };
     let Some(explanation) = explain::lateness(witnesses) else { return };
     let symptom = std::mem::replace(&mut finding.what, explanation.to_string());
-    if !finding.evidence.iter().any(|line| line.contains(" late and ")) {
-        finding.evidence.insert(0, symptom);
-    }
+    finding.evidence.insert(0, symptom);
     finding.command = explanation.cause.command;
     finding.advice = explanation.cause.advice;
     finding.is_explained = true;
