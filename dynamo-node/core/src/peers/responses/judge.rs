@@ -17,6 +17,9 @@ const RECHECK_MS: u64 = 15;
 /// they are short of CPU.
 const STEADY_MS: u64 = 100;
 
+/// The time that a node has after a pause to work through the input that waited.
+const CATCH_UP_MS: u64 = 500;
+
 /// A member to judge, which may be this node.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::peers) struct Subject<'a> {
@@ -84,7 +87,7 @@ impl Responses {
         let now = cx.now.monotonic;
         let me = cx.me.node;
         let (all, sites) = self.groups(cx, subjects);
-        let own_ms = self.peak_delay_ms(me);
+        let own_ms = self.own_delay_ms(cx);
         let mut unresponsive = Vec::new();
         let mut again = Instant(u64::MAX);
         let mut jitter_ms = own_ms;
@@ -149,6 +152,16 @@ impl Responses {
         self.usual_disk_ms = all.disks.typical();
         self.update_reports(me, now, subjects);
         (unresponsive, again)
+    }
+
+    /// The delay that this node may add to the replies of its peers. A pause that is over adds none, unless it recurs.
+    fn own_delay_ms(&self, cx: &Context<'_>) -> u64 {
+        let Some(record) = self.records.get(&cx.me.node) else { return 0 };
+        let was_paused = record.network.peak_ms() > cx.config.ping_interval_ms;
+        if was_paused && cx.now.monotonic.since_ms(self.resumed) >= CATCH_UP_MS {
+            return record.network.recurring_ms();
+        }
+        record.network.peak_ms()
     }
 
     fn groups<'a>(

@@ -22,6 +22,7 @@ pub(super) struct Series {
     /// The longest of each second, the current one first.
     seconds: [u64; SECONDS],
     second_began: Instant,
+    recurring_ms: u64,
     peak_ms: u64,
 }
 
@@ -30,7 +31,8 @@ impl Series {
         if now.since_ms(self.second_began) >= 1_000 {
             let mut sorted = self.seconds;
             sorted.sort_unstable();
-            self.peak_ms = self.seconds[0].max(sorted[SECONDS - RECURRENCES]);
+            self.recurring_ms = sorted[SECONDS - RECURRENCES];
+            self.peak_ms = self.seconds[0].max(self.recurring_ms);
             self.seconds.rotate_right(1);
             self.seconds[0] = 0;
             self.second_began = now;
@@ -47,6 +49,10 @@ impl Series {
 
     pub(super) fn peak_ms(&self) -> u64 {
         self.peak_ms
+    }
+
+    pub(super) fn recurring_ms(&self) -> u64 {
+        self.recurring_ms
     }
 }
 

@@ -164,11 +164,14 @@ fn a_node_that_can_only_send_delays_no_write() {
 
 #[test]
 fn an_earlier_stall_of_the_healthy_nodes_does_not_hide_a_fault() {
-    let (mut fixture, key) = cluster(2);
-    fixture.now_ms += 300;
-    writes(&mut fixture, &key, 25);
-    fixture.stop(2);
-    assert!(writes(&mut fixture, &key, 10).1 < 300);
+    for (stall_ms, later_writes) in [(300, 25), (1_100, 6)] {
+        let (mut fixture, key) = cluster(2);
+        fixture.now_ms += stall_ms;
+        writes(&mut fixture, &key, later_writes);
+        fixture.stop(2);
+        let slowest_ms = writes(&mut fixture, &key, 10).1;
+        assert!(slowest_ms < 300, "{slowest_ms} ms after a stall of {stall_ms} ms");
+    }
 }
 
 #[test]
