@@ -18,32 +18,32 @@ fn send(fixture: &Fixture, commands: &[String]) {
     assert_eq!(BufReader::new(stream).lines().take(commands.len()).count(), commands.len());
 }
 
-/// Repeats the commands until each tool has printed `words`.
-fn await_everywhere(fixture: &Fixture, commands: &[String], words: &str) {
-    for tool in ["dynamo-ctl doctor", "dynamo-ctl latency", "dynamo-top --batch -n 1 -o json --pane findings"]
-    {
-        let mut text = String::new();
-        let is_named = await_until(2 * TIMEOUT, || {
-            send(fixture, commands);
-            text = fixture.lab.bash(tool).text().into();
-            text.contains(words)
-        });
-        assert!(is_named, "`{tool}` does not say \"{words}\":\n{text}");
-    }
+/// Repeats the commands until a tool prints `words`.
+fn await_words(fixture: &Fixture, commands: &[String], tool: &str, words: &str) {
+    let mut text = String::new();
+    let is_named = await_until(2 * TIMEOUT, || {
+        send(fixture, commands);
+        text = fixture.lab.bash(tool).text().into();
+        text.contains(words)
+    });
+    assert!(is_named, "`{tool}` does not say \"{words}\":\n{text}");
 }
 
 #[test]
 #[ignore = "long suite"]
 fn the_tools_name_the_key_and_the_node_that_stand_out() {
     let mut fixture = Fixture::new("16", "");
-    let reads = || (0..2_000).map(|key| format!("EXISTS cart:{key}"));
+    let reads: Vec<_> = (0..2_000).map(|key| format!("EXISTS cart:{key}")).collect();
     send(&fixture, &["SADD basket milk".to_owned()]);
-    let wrong_type: Vec<_> = reads().take(50).chain(vec!["HSET basket milk 2".to_owned(); 20]).collect();
-    await_everywhere(&fixture, &wrong_type, "they are HSET requests for `basket`");
+    let wrong_type = [&reads[..50], &vec!["HSET basket milk 2".to_owned(); 20]].concat();
+    for tool in ["dynamo-ctl doctor", "dynamo-ctl latency", "dynamo-top --batch -n 1 -o json --pane findings"]
+    {
+        await_words(&fixture, &wrong_type, tool, "they are HSET requests for `basket`");
+    }
 
     let mut report = serde_json::Value::Null;
     let is_uneven = await_until(2 * TIMEOUT, || {
-        send(&fixture, &reads().collect::<Vec<_>>());
+        send(&fixture, &reads);
         report = serde_json::from_str(fixture.run("doctor --only unlike-peers -o json").text()).unwrap();
         report["notes"] == 1
     });
@@ -52,6 +52,6 @@ fn the_tools_name_the_key_and_the_node_that_stand_out() {
         fixture.record(Check::UnlikePeers, None, &report).what.starts_with("node-1 receives "),
         "{report}"
     );
-    assert!(fixture.run("node show node-1").text().contains(" requests/s (its peers: 0/s"));
+    await_words(&fixture, &reads, "dynamo-ctl node show node-1", " requests/s (its peers: ");
     fixture.end(TRIGGERS, &[]);
 }

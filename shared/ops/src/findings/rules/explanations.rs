@@ -78,7 +78,8 @@ fn uneven_clients(nodes: &[Comparison<'_>]) -> Option<Diagnosis> {
     let mut busy = nodes.iter().filter_map(|node| Some((node, node.difference(Figure::Requests)?)));
     let (node, requests) = busy.next().filter(|(node, _)| node.peers.len() > 1 && busy.next().is_none())?;
     let what = printable(&format!("{} {}", node.name, requests.text()));
-    let finding = Diagnosis::new(Severity::Note, Check::UnlikePeers, what, "client list");
+    let finding = Diagnosis::new(Severity::Note, Check::UnlikePeers, what, "client list")
+        .with_evidence("if it fails, most clients have to reconnect");
     Some(finding.of(node.name).advise("spread the clients' connections over all nodes"))
 }
 
