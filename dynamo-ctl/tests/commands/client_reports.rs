@@ -47,12 +47,15 @@ fn the_verdict_counts_each_redis_command_once() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn the_verdict_counts_each_http_request_once() {
     let lab = Lab::new();
+    lab.require("type curl");
     let cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
     let url = format!("http://{}/v1/buckets/default/keys/cart", cluster.gateway(1, "http"));
+    let curl = "curl -s --noproxy '*'";
     // A long poll reads the key at its start and at its end.
-    let requests = format!("curl -sf -X PUT -H 'If-None-Match: *' -d milk {url} && curl -s '{url}?wait=2s'");
+    let requests = format!("{curl} -f -X PUT -H 'If-None-Match: *' -d milk {url} && {curl} '{url}?wait=2s'");
     lab.bash(&requests).expect_code(0);
     let counts = ".verdict | [.writes, .reads] | map(.timely + .late + .failed)";
     lab.ctl(&["latency", "--until", &format!("({counts})[1] > 0"), "--timeout", "60s"]).expect_code(0);
