@@ -41,7 +41,7 @@ pub fn capitalised(text: &str) -> String {
 }
 
 /// A count and its noun: `1 range`, `7 ranges`.
-pub fn counted<T: Display + PartialEq + From<u8>>(count: T, noun: &str) -> String {
+pub fn counted<T: Copy + Display + PartialEq + From<u8>>(count: T, noun: &str) -> String {
     format!("{count} {noun}{}", if count == T::from(1) { "" } else { "s" })
 }
 
