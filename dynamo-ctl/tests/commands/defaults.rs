@@ -125,7 +125,7 @@ fn an_operator_sees_no_whole_key() {
         );
     }
     let increments = "INCR session:secret\\r\\n".repeat(9);
-    let port = cluster.gateway(1, "redis").to_string().replace(':', "/");
+    let port = cluster.gateway(1, "redis").replace(':', "/");
     lab.bash(&format!(
         "exec 3<>/dev/tcp/{port}; printf 'SET session:secret x\\r\\n{increments}QUIT\\r\\n' >&3; cat <&3"
     ));
