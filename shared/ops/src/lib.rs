@@ -5,7 +5,7 @@
 //! |---|---|
 //! | Query nodes | [`Observer`], [`poll`], [`peer_cache`] |
 //! | Merge their reports | [`observe`], [`clients`], [`conflicts`], [`largest`] |
-//! | Diagnose | [`findings`], [`health`], [`verdict`], [`zones`], [`trace`] |
+//! | Diagnose | [`findings`], [`explain`], [`health`], [`verdict`], [`zones`], [`trace`] |
 //! | Change the cluster | [`Administrator`] |
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
@@ -17,6 +17,7 @@ pub mod explain;
 pub mod findings;
 #[cfg(test)]
 mod fixture;
+mod format;
 pub mod health;
 pub mod largest;
 pub mod observe;

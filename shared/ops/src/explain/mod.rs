@@ -18,7 +18,7 @@ use dynamo_types::wire::service::{Outcomes, ServiceReport};
 
 use self::nodes::{Comparison, Figure};
 use self::requests::{Request, Resource, User};
-use crate::findings::format::ms;
+use crate::format::ms;
 use crate::verdict::CALM_MS;
 
 /// Fewer troubled requests have something in common by chance.

@@ -5,7 +5,7 @@ use dynamo_types::shell::printable;
 use dynamo_types::wire::evidence::{READING_SECONDS, Reading};
 
 use super::{Cause, Witness};
-use crate::findings::format::{abbreviate, ms, size, time};
+use crate::format::{abbreviate, ms, size, time};
 
 /// A figure is the median of this many readings, so that one hiccup does not count.
 const READINGS: usize = 3;

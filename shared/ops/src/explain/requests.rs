@@ -9,7 +9,7 @@ use dynamo_types::wire::clients::ClientId;
 use dynamo_types::wire::evidence::{Ending, SampledRequest};
 
 use super::Witness;
-use crate::findings::format::size;
+use crate::format::size;
 
 /// A property stands out if this share of a group has it.
 const COMMON_PERCENT: u64 = 60;

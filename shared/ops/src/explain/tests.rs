@@ -2,7 +2,6 @@ use dynamo_types::wire::clients::{ClientId, Credential, Port};
 use dynamo_types::wire::evidence::{Reading, SampledRequest};
 
 use super::*;
-use crate::findings::sample::name;
 
 /// Three nodes, each with a minute of calm readings and 100 timely writes a second from `shop`.
 pub(crate) fn calm() -> Vec<Evidence> {
@@ -22,7 +21,7 @@ pub(crate) fn calm() -> Vec<Evidence> {
 fn request(node: u64, token: &str, operation: &str, key: &str, ending: Ending, count: u64) -> SampledRequest {
     let mut sampled =
         SampledRequest { ending, work_us: 100, millirequests: count * 1_000, ..SampledRequest::default() };
-    sampled.request.node = name(node).to_string();
+    sampled.request.node = format!("node-{node}");
     sampled.request.client = ClientId::new(Credential::Token(token.parse().unwrap()), None, Port::Redis);
     sampled.request.operation = operation.into();
     sampled.request.key = Some(key.to_owned().into());
@@ -47,7 +46,7 @@ pub(crate) fn lately(evidence: &mut Evidence, change: impl Fn(&mut Reading)) {
 }
 
 fn explained(cluster: &[Evidence], explain: fn(&[Witness<'_>]) -> Option<Explanation>) -> Option<String> {
-    let names: Vec<Name> = (1..=3).map(name).collect();
+    let names: Vec<Name> = (1..=3).map(|node| format!("node-{node}").parse().unwrap()).collect();
     let witnesses = names.iter().zip(cluster).map(|(name, evidence)| Witness { name, zone: None, evidence });
     explain(&witnesses.collect::<Vec<_>>()).map(|explanation| explanation.to_string())
 }

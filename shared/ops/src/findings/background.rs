@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 use serde::{Deserialize, Serialize};
 
-use super::format::{count, ms, size, time};
+use crate::format::{count, ms, size, time};
 
 /// One kind of work, summed over the nodes that report it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

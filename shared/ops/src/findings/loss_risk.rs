@@ -2,7 +2,7 @@
 
 use dynamo_types::wire::risk::{LossRisk, Period};
 
-use super::format::{abbreviate, count};
+use crate::format::{abbreviate, count};
 
 /// One line for each period, and then what is known about their end. `time` formats Unix milliseconds.
 pub fn describe(risk: &LossRisk, time: impl Fn(u64) -> String) -> Vec<String> {

@@ -13,7 +13,7 @@
 //! | [`thresholds`], [`units`] | Configurable thresholds |
 //! | `rules` | The rules, by topic |
 //! | [`codes`] | Finding codes and their explanations |
-//! | `diagnosis`, `remedy`, `format` | The output: a finding, the commands that fix it, and its text |
+//! | `diagnosis`, `remedy` | The output: a finding, and the commands that fix it |
 //! | `renewal`, `deployment` | The commands that replace a certificate. They read the cluster file that they name. |
 //! | `causes` | Grouping by root cause |
 //! | [`loss_risk`] | The text for the writes that lost nodes put at risk |
@@ -27,7 +27,6 @@ pub mod codes;
 pub mod deployment;
 mod diagnosis;
 pub mod facts;
-pub(crate) mod format;
 mod local_certificates;
 pub mod loss_risk;
 mod remedy;
@@ -43,7 +42,6 @@ pub mod viewpoint;
 pub use codes::Check;
 pub use diagnosis::{Diagnosis, Severity};
 pub use facts::{AuthorityFacts, CertificateFacts, DiskTrend, Recent};
-pub(crate) use format::abbreviate;
 pub use remedy::{Risk, Step};
 pub use rules::{absence, authorities, clocks};
 pub use snapshot::{ClusterSnapshot, Member, Observed};

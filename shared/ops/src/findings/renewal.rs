@@ -5,8 +5,8 @@ use std::path::Path;
 use dynamo_types::shell::quoted;
 
 use super::deployment::Deployment;
-use super::format::date;
 use super::{CertificateFacts, ClusterSnapshot, Member, Step};
+use crate::format::date;
 
 /// How a certificate is replaced.
 pub(super) struct Renewal {

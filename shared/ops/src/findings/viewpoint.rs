@@ -44,7 +44,7 @@ impl Viewpoint {
         if now_ms.abs_diff(at_ms) < 12 * 3_600_000 {
             time
         } else {
-            format!("{} {time}", super::format::date(local_ms))
+            format!("{} {time}", crate::format::date(local_ms))
         }
     }
 }

@@ -10,7 +10,8 @@ use dynamo_types::wire::replication::ReplicationReport;
 use super::reconcile::{self, Reports};
 use super::{Collector, Source};
 use crate::findings::facts::{Background, CertificateFacts};
-use crate::findings::{ClusterSnapshot, Criteria, Diagnosis, Member, Viewpoint, abbreviate, absence};
+use crate::findings::{ClusterSnapshot, Criteria, Diagnosis, Member, Viewpoint, absence};
+use crate::format::abbreviate;
 
 /// The time that a joining node may take to learn of its admission.
 const JOIN_GRACE_MS: u64 = 5_000;

@@ -9,9 +9,9 @@ use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::vitals::LastWords;
 
 use super::quorums;
-use crate::findings::format::{abbreviate, count, time};
 use crate::findings::renewal::Renewal;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity, Step, Viewpoint, remedy};
+use crate::format::{abbreviate, count, time};
 use crate::peer_cache::LastSeen;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {

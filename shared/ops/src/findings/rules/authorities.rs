@@ -2,9 +2,9 @@
 
 use dynamo_types::shell::quoted;
 
-use crate::findings::format::{abbreviate, date, time};
 use crate::findings::renewal::Renewal;
 use crate::findings::{AuthorityFacts, CertificateFacts, Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::{abbreviate, date, time};
 
 /// The factor by which the expiry thresholds of a CA exceed those of a certificate. Every certificate must be
 /// reissued before its CA expires.

@@ -1,8 +1,8 @@
 //! Findings about stale backups.
 
 use super::outages::longest_interval;
-use crate::findings::format::time;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::time;
 
 const HOUR_MS: u64 = 3_600_000;
 

@@ -5,8 +5,8 @@ use dynamo_types::wire::node::NodeReport;
 use dynamo_types::wire::usage::BucketUsage;
 
 use super::reaches;
-use crate::findings::format::{count, size};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
+use crate::format::{count, size};
 
 /// The open file limit of the packaged unit.
 const DESCRIPTORS_ADVISED: u64 = 65_536;

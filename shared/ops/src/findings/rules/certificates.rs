@@ -2,11 +2,11 @@
 
 use dynamo_types::wire::node::ValidityPeriod;
 
-use crate::findings::format::{count, date, time};
 use crate::findings::renewal::{Method, Renewal, owner};
 use crate::findings::{
     CertificateFacts, Check, ClusterSnapshot, Criteria, Diagnosis, Member, Risk, Severity, remedy,
 };
+use crate::format::{count, date, time};
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.extend(

@@ -6,8 +6,8 @@ use dynamo_types::shell::printable;
 
 use crate::findings::action::Action;
 use crate::findings::checkup::AuditedChange;
-use crate::findings::format::abbreviate;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::abbreviate;
 
 /// How long before a finding a change is shown.
 const BEFORE_MS: u64 = 15 * 60_000;

@@ -4,8 +4,8 @@
 use dynamo_types::id::Name;
 use dynamo_types::wire::telemetry::Sample;
 
-use crate::findings::format::time;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::time;
 
 /// The average age of the newest sample's timestamp: it marks the start of a second that ended within the
 /// last second.

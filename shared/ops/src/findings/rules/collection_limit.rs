@@ -7,8 +7,8 @@ use dynamo_types::id::Name;
 use dynamo_types::wire::node::LargeCollection;
 use dynamo_types::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
-use crate::findings::format::size;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::size;
 
 /// How many keys a finding names.
 const NAMED_MAX: usize = 5;

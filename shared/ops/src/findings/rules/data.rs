@@ -8,8 +8,8 @@ use dynamo_types::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
 use dynamo_types::wire::status::Liveness;
 
 use super::{integrity, sibling_limit, site_lag};
-use crate::findings::format::{SHOWN_MAX, abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Risk, Severity};
+use crate::format::{SHOWN_MAX, abbreviate, count, time};
 
 const REPAIR_RISK: Risk = Risk::Reversible("extra disk reads on the replicas; client requests take priority");
 

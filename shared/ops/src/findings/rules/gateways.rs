@@ -7,8 +7,8 @@ use dynamo_types::id::Name;
 use dynamo_types::wire::clients::Port;
 
 use crate::findings::checkup::{CertificateFault, Checkup, GatewayProbe, ProbeStep};
-use crate::findings::format::{SHOWN_MAX, abbreviate};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::{SHOWN_MAX, abbreviate};
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings: &mut Vec<Diagnosis>) {
     for (port, label) in [(Port::Http, "HTTP"), (Port::Redis, "Redis")] {

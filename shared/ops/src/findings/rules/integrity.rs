@@ -3,8 +3,8 @@
 use dynamo_types::wire::risk::AcceptedRisk;
 use dynamo_types::wire::vitals::EpisodeKind;
 
-use crate::findings::format::{abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity, loss_risk};
+use crate::format::{abbreviate, count, time};
 
 pub(super) fn missing_files(node: &Member, report: &Observed) -> Option<Diagnosis> {
     let name = &node.name;

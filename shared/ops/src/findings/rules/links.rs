@@ -6,9 +6,9 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::status::Liveness;
 
 use super::measured_link::is_black_hole;
-use crate::findings::format::{abbreviate, date};
 use crate::findings::renewal::Renewal;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
+use crate::format::{abbreviate, date};
 
 /// More broken links than this are reported as a single network partition.
 const PAIRS_MAX: usize = 3;

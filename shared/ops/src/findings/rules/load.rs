@@ -11,9 +11,9 @@ use dynamo_types::wire::telemetry::{Histogram, HotKey, OperationSample, RANGES, 
 use dynamo_types::wire::vitals::{EpisodeKind, Machine};
 
 use super::{outliers, slow_replicas};
-use crate::findings::format::{abbreviate, key_argument, ms, size, time};
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity};
+use crate::format::{abbreviate, key_argument, ms, size, time};
 
 /// A disk that takes this long for a sync is reported as stalled.
 const STALLED_SYNC_US: u32 = 5_000_000;

@@ -5,8 +5,8 @@ use dynamo_types::wire::checkup::RepeatedWarning;
 use dynamo_types::wire::node::{FailingOperation, NodeReport};
 
 use crate::findings::checkup::Checkup;
-use crate::findings::format::{count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::{count, time};
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings: &mut Vec<Diagnosis>) {
     let is_current = |warning: &&RepeatedWarning| {

@@ -6,8 +6,8 @@ use dynamo_types::wire::node::NodeReport;
 
 use super::logs::failing;
 use crate::findings::checkup::Checkup;
-use crate::findings::format::abbreviate;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::abbreviate;
 
 const ADVICE: &str = "fix the cause before the node restarts, or it will not start";
 

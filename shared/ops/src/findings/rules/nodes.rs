@@ -7,8 +7,8 @@ use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::vitals::{EpisodeKind, Loss};
 
 use super::integrity;
-use crate::findings::format::{abbreviate, count, size, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity, renewal};
+use crate::format::{abbreviate, count, size, time};
 
 /// The time that a member with an empty store may take to contact its peers.
 const DISCOVERY_GRACE_MS: u64 = 10_000;

@@ -6,8 +6,8 @@ use dynamo_types::wire::node::{OutageKind, PeerLink};
 use dynamo_types::wire::vitals::EpisodeKind;
 
 use super::measured_link::distinct_pairs;
-use crate::findings::format::{abbreviate, time};
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Severity};
+use crate::format::{abbreviate, time};
 
 /// The outages that one peer observed. Ordered by count first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

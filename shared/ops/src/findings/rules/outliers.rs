@@ -7,8 +7,8 @@ use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::vitals::EpisodeKind;
 
 use super::reaches;
-use crate::findings::format::{abbreviate, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
+use crate::format::{abbreviate, time};
 
 /// The least time from the first late response to the last.
 const SPAN_MS_MIN: u64 = 10_000;

@@ -3,8 +3,8 @@
 use dynamo_types::wire::node::OutageKind;
 use dynamo_types::wire::vitals::{Episode, EpisodeKind};
 
-use crate::findings::format::time;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
+use crate::format::time;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     for (node, report) in snapshot.responding() {

@@ -6,8 +6,8 @@ use dynamo_types::wire::node::PeerLink;
 
 use super::measured_link::{Link, distinct_pairs, is_black_hole};
 use super::reaches;
-use crate::findings::format::{SHOWN_MAX, abbreviate, ms};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::{SHOWN_MAX, abbreviate, ms};
 
 const LINKS_SHOWN: usize = 4;
 

@@ -7,8 +7,8 @@ use dynamo_types::map::Bucket;
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::PartitionId;
 
-use crate::findings::format::{SHOWN_MAX, abbreviate, count};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::{SHOWN_MAX, abbreviate, count};
 use crate::health::{Demand, PartitionHealth, Service};
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {

@@ -5,8 +5,8 @@ use dynamo_types::wire::status::Liveness;
 
 use crate::findings::background::Activity;
 use crate::findings::checkup::Checkup;
-use crate::findings::format::size;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::size;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, checkup: &Checkup, findings: &mut Vec<Diagnosis>) {
     let mut unshown: Vec<&Activity> = checkup.activities.iter().collect();

@@ -3,8 +3,8 @@
 use dynamo_types::wire::Protocol;
 use dynamo_types::wire::cluster::Program;
 
-use crate::findings::format::abbreviate;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
+use crate::format::abbreviate;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let runs = |node: &Member| Some((node.name.clone(), node.observed.as_ref().ok()?.program.clone()?));

@@ -1,7 +1,7 @@
 //! Findings about a replication factor that is too low, or that differs between partitions.
 
-use crate::findings::format::count;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::count;
 
 /// The lowest replication factor at which a majority survives the loss of a replica.
 const RECOMMENDED: u64 = 3;

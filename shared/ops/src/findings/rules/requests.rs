@@ -9,8 +9,8 @@ use dynamo_types::id::Name;
 use dynamo_types::wire::clients::{ClientErrors, Credential, Port};
 
 use super::reaches;
-use crate::findings::format::{abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
+use crate::format::{abbreviate, count, time};
 
 /// `busy` responses are a warning once they reach this share of all requests.
 const OVERLOAD_PERMILLE: u64 = 5;

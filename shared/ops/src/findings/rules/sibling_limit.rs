@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use dynamo_types::id::Name;
 use dynamo_types::wire::conflict::{Cause, Conflict};
 
-use crate::findings::format::{count, key_argument};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Risk, Severity, Step};
+use crate::format::{count, key_argument};
 
 /// A key is reported at half its sibling limit, but not below this count.
 const SIBLINGS_LEAST: u32 = 8;

@@ -3,8 +3,8 @@
 use dynamo_types::wire::node::PeerLink;
 use dynamo_types::wire::status::Liveness;
 
-use crate::findings::format::{count, size, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
+use crate::format::{count, size, time};
 
 /// A link into a site, with the member that reports it.
 type Inbound<'a> = (&'a Member, &'a Observed, &'a PeerLink);

@@ -5,8 +5,8 @@ use dynamo_types::wire::clients::ClientStats;
 
 use super::reaches;
 use super::requests::in_bucket;
-use crate::findings::format::{ms, time};
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Severity};
+use crate::format::{ms, time};
 
 /// The share of one client's requests over the `objective` threshold that makes a warning.
 const WARNING_PERMILLE: u64 = 50;

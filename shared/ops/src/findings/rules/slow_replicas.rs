@@ -7,8 +7,8 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::telemetry::{AnswerSample, Histogram, PeerSample};
 use dynamo_types::wire::vitals::EpisodeKind;
 
-use crate::findings::format::ms;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Observed, Severity};
+use crate::format::ms;
 use crate::zones::Topology;
 
 /// A replica's median response time.

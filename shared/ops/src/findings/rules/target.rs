@@ -5,8 +5,8 @@ use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::service::{ServiceReport, TARGET_US, WINDOW_SECONDS};
 
 use super::slow_clients::ROUND_TRIPS;
-use crate::findings::format::count;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Severity};
+use crate::format::count;
 use crate::verdict::{CALM_MS, Reason, Standing, Verdict, Verdicts};
 
 /// Must run after the checks of errors and of the alert threshold, to which it adds its figures.

@@ -4,8 +4,8 @@ use dynamo_types::wire::operation::{Operation, OperationState, TransferStage};
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::repair::TaskKind;
 
-use crate::findings::format::{abbreviate, count};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Risk, Severity};
+use crate::format::{abbreviate, count};
 
 /// An operation that advanced this recently is not stalled, even if a node is down.
 const STEP_MS: u64 = 3_000;

@@ -12,8 +12,8 @@ use dynamo_types::wire::vitals::LastWords;
 use self::service::Service;
 pub(in crate::findings) use self::sides::isolated;
 use self::sides::{Side, Split};
-use crate::findings::format::{abbreviate, count};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
+use crate::format::{abbreviate, count};
 use crate::zones::Topology;
 
 pub(super) fn merge(snapshot: &ClusterSnapshot, mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {

@@ -8,8 +8,8 @@ use dynamo_types::id::NodeId;
 use dynamo_types::wire::node::PeerLink;
 use dynamo_types::wire::status::Liveness;
 
-use crate::findings::format::abbreviate;
 use crate::findings::{ClusterSnapshot, Diagnosis, Member, Observed};
+use crate::format::abbreviate;
 
 /// Zones that fall silent within this time of each other are one finding.
 const SIMULTANEOUS_MS: u64 = 10_000;

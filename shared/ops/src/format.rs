@@ -5,16 +5,16 @@ use dynamo_types::shell::quoted;
 use time::{Date, OffsetDateTime};
 
 /// The number of items that a list shows.
-pub(super) const SHOWN_MAX: usize = 5;
+pub(crate) const SHOWN_MAX: usize = 5;
 
 /// Quotes a key as a command argument. `None` if it is not printable text, or looks like a flag.
-pub(super) fn key_argument(key: &[u8]) -> Option<String> {
+pub(crate) fn key_argument(key: &[u8]) -> Option<String> {
     let text = str::from_utf8(key).ok()?;
     (!text.starts_with('-') && !text.contains(char::is_control)).then(|| quoted(text))
 }
 
 /// Formats a count with its noun: `1 partition`, `2 partitions`.
-pub(super) fn count(number: u64, noun: &str) -> String {
+pub(crate) fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn time(ms: u64) -> String {
 }
 
 /// Formats a UTC date: `2026-11-22`. Saturates at the last date of the calendar.
-pub(super) fn date(ms: u64) -> String {
+pub(crate) fn date(ms: u64) -> String {
     let at = OffsetDateTime::from_unix_timestamp((ms / 1000).cast_signed());
     at.map_or(Date::MAX, OffsetDateTime::date).to_string()
 }
