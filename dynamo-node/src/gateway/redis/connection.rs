@@ -17,11 +17,11 @@ use super::decoder::{Decoded, Decoder, Request};
 use super::reads::ReadRun;
 use super::session::Session;
 use super::task::Task;
-use super::{failover, sentinel};
+use super::{failover, order, sentinel};
 use crate::gateway::access::Caller;
 use crate::gateway::backend::Backend;
 use crate::gateway::memory::{
-    Buffer, CHECK_INTERVAL, Claim, EVICTED, Exhausted, Pipeline, Pool, Priority, RETRY_INTERVAL, SMALL_BYTES,
+    Buffer, CHECK_INTERVAL, EVICTED, Exhausted, Pipeline, Pool, Priority, RETRY_INTERVAL, SMALL_BYTES,
 };
 use crate::observe::lifecycle::Standing;
 
@@ -181,9 +181,9 @@ impl Connection<'_> {
             self.input.clear();
         }
         while let Some(request) = self.session.accepted.pop_front().or_else(|| self.decode()) {
-            let Request { command, arguments, charge, .. } = &request;
-            let claim =
-                command.as_ref().map_or_else(|_| Claim::exclusive(), |command| command.claim(arguments));
+            let Request { command, charge, .. } = &request;
+            let has_neighbours = !self.running.is_empty() || !self.input.is_empty();
+            let claim = order::claim(&self.session, &request, has_neighbours);
             let unread = self.output.len();
             let may_buffer = unread < SMALL_BYTES || self.session.is_authenticated();
             if !(may_buffer && self.running.admit(&claim, charge, unread, None)) {
@@ -197,7 +197,7 @@ impl Connection<'_> {
                 return self.session.accepted.clear();
             }
             let running = Running::new(&self.session, &request);
-            let Request { name, command, arguments, charge } = request;
+            let Request { name, command, arguments, charge, .. } = request;
             self.session.verify(&name, &arguments).await;
             let work = self.session.dispatch(&name, command, arguments).sharing(&mut self.reads);
             running.publish(&self.session);

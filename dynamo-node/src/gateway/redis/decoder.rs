@@ -1,7 +1,7 @@
 //! Reads commands incrementally. Memory is reserved before an argument is read, and a command that exceeds a limit is skipped and
 //! answered with an error, so the connection stays usable. RESP libraries need a whole frame in memory, and can do neither.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use dynamo_types::error::ErrorCode;
@@ -27,13 +27,15 @@ pub(super) struct Request {
     pub(super) command: Result<&'static Command, Error>,
     pub(super) arguments: Vec<Bytes>,
     pub(super) charge: Charge,
+    /// The key that a script is ordered by, kept while it waits for admission.
+    pub(super) script_key: OnceLock<Option<Bytes>>,
 }
 
 impl Request {
     pub(super) fn new(mut args: Vec<Bytes>, refusal: Option<Error>, charge: Charge) -> Self {
         let name = if args.is_empty() { Bytes::new() } else { args.remove(0) };
         let command = refusal.map_or_else(|| table::find(&name, args.len()), Err);
-        Self { name, command, arguments: args, charge }
+        Self { name, command, arguments: args, charge, script_key: OnceLock::new() }
     }
 }
 

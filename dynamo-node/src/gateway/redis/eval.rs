@@ -2,6 +2,7 @@
 
 use std::slice;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Instant;
 
 use bytes::Bytes;
 use dynamo_core::record::update::Draft;
@@ -65,6 +66,36 @@ impl Eval {
         parse_key(&self.keys).ok()
     }
 
+    /// The script's key, if it declares one and uses that.
+    ///
+    /// A script can use any one key, and reads no data before its first use. So a brief run up to that point finds the key.
+    pub(super) fn only_key(&self) -> Option<Bytes> {
+        let [declared] = self.keys.as_slice() else { return None };
+        lua::check_size(&self.script).ok()?;
+        let source = self.database.backend.scripts.quick(&self.sha())?;
+        let mut draft = self.database.draft(None).ok()?;
+        let mut first = None;
+        let mut host = |args: &[Bytes], reserve: &mut lua::Reserve<'_>| {
+            Ok(self.command(args).and_then(|(command, args)| match command.keys(args).next() {
+                Some(key) => {
+                    first.get_or_insert_with(|| key.clone());
+                    Err(Error::syntax())
+                }
+                None => call(&self.database.name, command, args, &mut draft, reserve),
+            }))
+        };
+        self.database.caller.meter.charge(|| lua::probe(&source, &self.keys, &self.arguments, &mut host));
+        first.filter(|first| first == declared && self.declared_key().is_some())
+    }
+
+    fn sha(&self) -> Bytes {
+        if self.command.starts_with("evalsha") {
+            self.script.to_ascii_lowercase().into()
+        } else {
+            lua::sha1_hex(&self.script).into()
+        }
+    }
+
     /// Loads the script's source. Must be called before `evaluate`.
     pub(super) async fn load(&self) -> Result<(), Error> {
         let source = if self.command.starts_with("evalsha") {
@@ -113,7 +144,10 @@ impl Eval {
 
     /// Blocks while the script runs. An error leaves `draft` unchanged.
     pub(super) fn evaluate(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {
-        self.database.caller.meter.charge(|| self.interpret(key, draft))
+        let began = Instant::now();
+        let outcome = self.database.caller.meter.charge(|| self.interpret(key, draft));
+        self.database.backend.scripts.record_run(&self.sha(), began.elapsed());
+        outcome
     }
 
     fn interpret(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {

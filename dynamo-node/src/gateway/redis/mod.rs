@@ -6,7 +6,7 @@
 //! | `decoder`, `inline`, `codec`, `error` | read commands and write replies |
 //! | `table` | the command table |
 //! | `session` | dispatch and connection commands |
-//! | `task` | runs a dispatched command, batched with its neighbours if possible |
+//! | `order`, `task` | order a command within its pipeline, and run it, batched with its neighbours if possible |
 //! | `transaction`, `check` | the `MULTI` queue, and validation of queued commands |
 //! | `exec`, `watch` | run a transaction, key by key |
 //! | `call`, `route` | a command as operations on one key, and whether they need consensus |
@@ -41,6 +41,7 @@ mod inline;
 mod keyspace;
 mod lua;
 mod optimistic;
+mod order;
 mod reads;
 mod rename;
 mod route;

@@ -37,6 +37,9 @@ const PERIOD: Duration = Duration::from_hours(1);
 /// Without a majority, creating the scripts' bucket fails only after seconds. No script waits for that again for this long.
 const CREATE_BACKOFF: Duration = Duration::from_mins(1);
 
+/// Scripts that take longer do not overlap in a pipeline, because they would time out in the queue for a worker.
+const QUICK_MAX: Duration = Duration::from_millis(20);
+
 /// The command that submitted a script.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Origin {
@@ -96,25 +99,41 @@ impl Scripts {
         *total <= STORED_BYTES_MAX
     }
 
+    /// The source of a script whose last run on this node was quick.
+    pub(super) fn quick(&self, sha: &Bytes) -> Option<Bytes> {
+        self.cache().newer.get(sha).filter(|script| script.is_quick).map(|script| script.source.clone())
+    }
+
+    pub(super) fn record_run(&self, sha: &Bytes, took: Duration) {
+        if let Some(script) = self.cache().newer.get_mut(sha) {
+            script.is_quick = took <= QUICK_MAX;
+        }
+    }
+
     fn cache(&self) -> MutexGuard<'_, Cache> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Sources by SHA-1. When the newer generation is full, the older is dropped.
+struct Cached {
+    source: Bytes,
+    is_quick: bool,
+}
+
+/// Scripts by SHA-1. When the newer generation is full, the older is dropped.
 #[derive(Default)]
 struct Cache {
-    newer: HashMap<Bytes, Bytes>,
-    older: HashMap<Bytes, Bytes>,
+    newer: HashMap<Bytes, Cached>,
+    older: HashMap<Bytes, Cached>,
     newer_bytes: usize,
 }
 
 impl Cache {
     fn get(&mut self, sha: &Bytes) -> Option<Bytes> {
-        if let Some(source) = self.older.remove(sha) {
-            self.insert(sha, &source);
+        if let Some(script) = self.older.remove(sha) {
+            self.insert(sha, &script.source);
         }
-        self.newer.get(sha).cloned()
+        self.newer.get(sha).map(|script| script.source.clone())
     }
 
     fn insert(&mut self, sha: &Bytes, source: &[u8]) {
@@ -122,7 +141,8 @@ impl Cache {
             *self = Self { older: std::mem::take(&mut self.newer), ..Self::default() };
         }
         // A copy, since the source may be a slice of a larger buffer.
-        if self.newer.insert(sha.clone(), Bytes::copy_from_slice(source)).is_none() {
+        let script = Cached { source: Bytes::copy_from_slice(source), is_quick: false };
+        if self.newer.insert(sha.clone(), script).is_none() {
             self.newer_bytes += source.len() + ENTRY_BYTES;
         }
     }

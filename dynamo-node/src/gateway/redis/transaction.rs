@@ -14,7 +14,7 @@ use super::decoder;
 use super::exec::Plan;
 use super::scope::Scope;
 use super::session::{Session, selected};
-use super::table::Command;
+use super::table::{Command, Run};
 use super::watch::{Watch, across_keys, is_written_since};
 use crate::gateway::memory::{Charge, Exhausted, Pool};
 
@@ -69,6 +69,14 @@ impl Transaction {
             self.queued.push((command, arguments));
         }
         Ok(())
+    }
+
+    /// The key that orders `EXEC` within a pipeline. `None` if it may change the connection, or take long.
+    pub(super) fn only_key(&self) -> Option<Bytes> {
+        let is_plain =
+            self.queued.iter().all(|(command, _)| matches!(command.run, Run::Key(_) | Run::Keys(..)));
+        let (command, arguments) = self.queued.first().filter(|_| is_plain && self.scope.is_one_key())?;
+        command.keys(arguments).next().cloned()
     }
 
     /// Frees the queue, and makes `EXEC` fail. Without a reason, the client has already received one.

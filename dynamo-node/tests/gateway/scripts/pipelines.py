@@ -40,6 +40,30 @@ for database in DEFAULT, LINEARIZABLE:
         earlier = [other for other in pipeline[:index] if other[1] == command[1]][-10:]
         assert ordered(command, found) == ordered(command, wanted), (database, earlier, command, found, wanted)
 
+# Scripts and transactions overlap by the key that they use, which need not be the one that they declare.
+APPEND = "return redis.call('append', ARGV[1], ARGV[2])"
+LATE_APPEND = "for i = 1, 20000 do end; " + APPEND
+for database in DEFAULT, LINEARIZABLE:
+    pipeline = []
+    for number in range(300):
+        key, other = (f"log-{letter}" for letter in chance.sample("abcdef", 2))
+        write: Command = ["APPEND", key, number]
+        choices: list[list[Command]] = [
+            [write],
+            [["GET", key]],
+            [["EVAL", APPEND, 1, key, key, number]],
+            [["EVAL", APPEND, 1, other, key, number]],
+            [["EVAL", APPEND, 2, other, key, key, number]],
+            [["EVAL", LATE_APPEND, 1, other, key, number]],
+            [["MULTI"], write, ["GET", key], ["EXEC"]],
+            [["MULTI"], ["GET", other], ["GET", key], ["EXEC"]],
+            [["MULTI"], write, ["DISCARD"]],
+            [["WATCH", key], ["MULTI"], write, ["EXEC"]],
+            [["WATCH", key], write, ["MULTI"], write, ["EXEC"]],
+        ]
+        pipeline += chance.choice(choices)
+    same(connect(database).ask(*pipeline), Link(None, 2, database).ask(*pipeline))
+
 # A limit stops only the commands that meet it.
 link = connect(DEFAULT)
 link.ask(["SADD", "full", *range(4095)])

@@ -3,14 +3,27 @@
 use std::cell::{Cell, OnceCell};
 use std::time::{Duration, Instant};
 
-use super::{Error, exceeded};
+use super::{Error, MEMORY_BYTES_MAX, exceeded};
 
-const STEPS_MAX: usize = 10_000_000;
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    steps: usize,
+    /// For scripts whose instructions are few but slow, such as copies of long strings.
+    time: Duration,
+    pub(super) memory_bytes: usize,
+}
 
-/// For scripts whose instructions are few but slow, such as copies of long strings.
-const TIME_MAX: Duration = Duration::from_secs(2);
+impl Limits {
+    pub(super) const SCRIPT: Self =
+        Self { steps: 10_000_000, time: Duration::from_secs(2), memory_bytes: MEMORY_BYTES_MAX };
+
+    /// A probe runs on a thread that serves connections.
+    pub(super) const PROBE: Self =
+        Self { steps: 10_000, time: Duration::from_millis(5), memory_bytes: 512 << 10 };
+}
 
 pub(super) struct Budget {
+    limits: Cell<Limits>,
     steps: Cell<usize>,
     started: Cell<Instant>,
     stopped: OnceCell<Error>,
@@ -18,11 +31,17 @@ pub(super) struct Budget {
 
 impl Budget {
     pub(super) fn new() -> Self {
-        Self { steps: Cell::new(0), started: Instant::now().into(), stopped: OnceCell::new() }
+        Self {
+            limits: Limits::SCRIPT.into(),
+            steps: Cell::new(0),
+            started: Instant::now().into(),
+            stopped: OnceCell::new(),
+        }
     }
 
     /// Starts counting for the next script. A budget that was stopped stays stopped.
-    pub(super) fn restart(&self) {
+    pub(super) fn restart(&self, limits: Limits) {
+        self.limits.set(limits);
         self.steps.set(0);
         self.started.set(Instant::now());
     }
@@ -30,8 +49,9 @@ impl Budget {
     /// A step is about the work of one instruction.
     pub(super) fn spend(&self, steps: usize) -> mlua::Result<()> {
         self.steps.set(self.steps.get().saturating_add(steps));
-        if self.steps.get() > STEPS_MAX {
-            return Err(self.stop(exceeded(&format!("limit of {STEPS_MAX} instructions"))));
+        let limit = self.limits.get().steps;
+        if self.steps.get() > limit {
+            return Err(self.stop(exceeded(&format!("limit of {limit} instructions"))));
         }
         Ok(())
     }
@@ -43,8 +63,9 @@ impl Budget {
 
     /// Why the script may not continue.
     pub(super) fn interruption(&self) -> Option<Error> {
-        let is_late = self.started.get().elapsed() > TIME_MAX;
-        self.stopped().or_else(|| is_late.then(|| exceeded(&format!("time limit of {TIME_MAX:?}"))))
+        let limit = self.limits.get().time;
+        let is_late = self.started.get().elapsed() > limit;
+        self.stopped().or_else(|| is_late.then(|| exceeded(&format!("time limit of {limit:?}"))))
     }
 
     /// Ends the script. The first reason is its reply.

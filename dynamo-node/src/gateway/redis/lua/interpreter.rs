@@ -10,7 +10,7 @@ use mlua::chunk::ChunkMode;
 use mlua::state::{GcIncParams, GcMode};
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, VmState};
 
-use super::{Budget, MEMORY_BYTES_MAX, natives};
+use super::{Budget, Limits, MEMORY_BYTES_MAX, natives};
 
 /// Lua 5.1 does not collect when an allocation fails, and its incremental steps fall behind large strings. So a whole
 /// collection runs whenever the heap has grown to this percentage.
@@ -71,7 +71,7 @@ impl Interpreter {
 
     /// Keeps the interpreter for this thread's next script, if it is fit for that.
     pub(super) fn give_back(self) {
-        self.budget.restart();
+        self.budget.restart(Limits::SCRIPT);
         let is_small = self.lua.used_memory() + self.source_bytes <= KEPT_BYTES_MAX;
         if is_small && self.restore.call(()).unwrap_or(false) {
             IDLE.set(Some(self));

@@ -18,12 +18,14 @@ use bytes::Bytes;
 use dynamo_types::error::ErrorCode;
 use mlua::{Lua, LuaString, Table, Value};
 
-use self::budget::Budget;
+use self::budget::{Budget, Limits};
 use self::interpreter::Interpreter;
 use super::codec::{Error, Outcome, Reply};
 
 /// The compiler cannot be interrupted, so its input is limited.
 const SOURCE_BYTES_MAX: usize = 128 << 10;
+
+const PROBED_SOURCE_BYTES_MAX: usize = 16 << 10;
 
 const MEMORY_BYTES_MAX: usize = 32 << 20;
 
@@ -65,11 +67,29 @@ pub(super) fn check_syntax(source: &[u8]) -> Result<(), Error> {
 /// An error reply that the script returns is `Ok`: only a script that fails is rolled back.
 pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut Host<'_>) -> Outcome {
     check_size(source)?;
+    run_within(Limits::SCRIPT, source, keys, arguments, host)
+}
+
+/// Shows `host` the first commands of a script, if they come soon.
+pub(super) fn probe(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut Host<'_>) {
+    if source.len() <= PROBED_SOURCE_BYTES_MAX {
+        drop(run_within(Limits::PROBE, source, keys, arguments, host));
+    }
+}
+
+fn run_within(
+    limits: Limits,
+    source: &[u8],
+    keys: &[Bytes],
+    arguments: &[Bytes],
+    host: &mut Host<'_>,
+) -> Outcome {
     let mut interpreter = Interpreter::take().map_err(|error| failed(&message(&error)))?;
+    interpreter.lua.set_memory_limit(limits.memory_bytes).map_err(|error| failed(&message(&error)))?;
     let script = interpreter.compile(source).map_err(|error| not_compiled(&error))?;
     let Interpreter { lua, budget, natives, start, .. } = &interpreter;
     let last_error = Cell::new(None);
-    budget.restart();
+    budget.restart(limits);
     let mut result = lua.scope(|scope| {
         for (name, args) in [("KEYS", keys), ("ARGV", arguments)] {
             lua.globals().raw_set(name, lua.create_sequence_from(args.iter().map(LuaString::wrap))?)?;

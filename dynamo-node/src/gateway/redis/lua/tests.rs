@@ -194,3 +194,14 @@ proptest! {
         prop_assert_eq!(eval(&source), Ok(Reply::text(Lua::new().load(&source).eval::<String>().unwrap())));
     }
 }
+
+#[test]
+fn a_probe_ends_early_and_does_not_limit_the_next_script() {
+    for work in ["for i = 1, 100000 do end", "string.rep('x', 2 ^ 20)"] {
+        let source = format!("{work}; return redis.call('ping')");
+        probe(source.as_bytes(), &[], &[], &mut |_, _| panic!("the probe ran `{work}`"));
+        probe(b"return 1", &[], &[], &mut |_, _| Ok(Ok(Reply::Null)));
+        let outcome = run(source.as_bytes(), &[], &[], &mut |_, _| Ok(Ok(Reply::Integer(7))));
+        assert!(matches!(outcome, Ok(Reply::Integer(7))), "{work}");
+    }
+}
