@@ -23,8 +23,9 @@ use crate::gateway::listing::KeyScanner;
 /// JavaScript number.
 const CURSOR_BITS: u32 = 52;
 
-/// The least `COUNT` across distant zones, where each `SCAN` takes two round trips. Redis treats it as a hint too.
-const FAR_COUNT_MIN: u32 = 250;
+/// Each `SCAN` costs a quorum round, however few keys it returns. This is also the least `COUNT` across distant zones, where
+/// it takes two round trips. Redis treats it as a hint too.
+const COUNT_DEFAULT: u32 = 250;
 
 /// After this long, a `SCAN` returns what it has. A rare prefix takes that long only while stores lack the key index.
 const SCAN_TIME: Duration = Duration::from_millis(400);
@@ -137,7 +138,7 @@ pub(super) fn parse_scan(args: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
         .filter(|cursor| *cursor <= 1 << CURSOR_BITS);
     let cursor = cursor.ok_or_else(|| Error::new("invalid cursor"))?;
     let mut wanted = &b"*"[..];
-    let mut count = 10;
+    let mut count = COUNT_DEFAULT;
     let mut type_name = None;
     for pair in options.chunks(2) {
         let [option, value] = pair else { return Err(Error::syntax()) };
@@ -155,7 +156,7 @@ pub(super) fn parse_scan(args: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
 
 pub(super) async fn scan(database: &Database, args: &[Bytes]) -> Outcome {
     let ScanArguments { cursor, wanted, count, type_name } = parse_scan(args)?;
-    let count = if database.backend.has_far_members() { count.max(FAR_COUNT_MIN) } else { count };
+    let count = if database.backend.has_far_members() { count.max(COUNT_DEFAULT) } else { count };
     let (next, mut keys) = page(database, cursor, count, &literal_prefix(wanted)).await?;
     keys.retain(|key| matches(wanted, key.as_bytes()));
     if let Some(name) = type_name {

@@ -27,6 +27,8 @@ while cursor or not calls:
 same(sorted(found), sorted(live))
 assert calls < 30, f"{calls} calls; paging through all keys takes 150"
 
+assert 250 <= len(client.scan(0)[1]) < 260
+
 same(set(client.keys("user:*")), live)
 same(set(client.keys("user:?")), {f"user:{number}" for number in range(10)})
 same(client.keys("user\\*s*"), ["user*star"])
