@@ -23,8 +23,8 @@ use crate::exit::Exit;
 use crate::output::Output;
 use crate::problem::{Problem, Stop};
 
-/// How long to wait for connections to close gracefully.
-const CLOSE_TIMEOUT: Duration = Duration::from_millis(20);
+/// The time for sending the packets that close the connections. QUIC would then idle for three timeouts.
+pub(crate) const CLOSE_TIMEOUT: Duration = Duration::from_millis(1);
 
 /// The default timeout of network requests.
 pub const TIMEOUT: Duration = Duration::from_secs(10);

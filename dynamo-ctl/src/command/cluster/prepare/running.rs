@@ -10,11 +10,9 @@ use dynamo_types::id::ClusterId;
 use dynamo_types::wire::cluster::Revoked;
 use futures_util::future::join_all;
 
-use crate::app::peer_cache;
+use crate::app::{CLOSE_TIMEOUT, peer_cache};
 use crate::members::lookup;
 use crate::prelude::*;
-
-const CLOSE_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// What the cluster has told. It is empty if no member responded, which does not mean that there is none.
 #[derive(Default)]
