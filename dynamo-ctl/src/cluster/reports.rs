@@ -2,13 +2,9 @@
 
 use dynamo_types::wire::clients::ClientsReport;
 use dynamo_types::wire::control::FromReport;
-use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
 
 use crate::prelude::*;
-
-/// A node that is known to be down may delay a command only this long.
-const DOWN_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// The summary of a list that is collected from several members.
 #[derive(Debug, Serialize)]
@@ -36,10 +32,8 @@ impl<T: FromReport> Reports<T> {
         query: impl Fn(&Name) -> Query,
     ) -> Result<Self, Problem> {
         let nodes = members.selected(only)?;
-        let impatient = members.observer().clone().with_timeout(DOWN_TIMEOUT);
         let asked = nodes.iter().map(async |node| {
-            let observer =
-                if node.liveness == Some(Liveness::Down) { &impatient } else { members.observer() };
+            let observer = members.observer().for_liveness(node.liveness);
             observer
                 .fetch(node.address, &query(&node.name))
                 .await

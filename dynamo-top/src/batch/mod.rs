@@ -4,10 +4,14 @@
 pub mod sheet;
 
 use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::time::Duration;
 
+use dynamo_ops::health::is_cut_off;
+use dynamo_ops::poll::probe_timeout;
 use dynamo_ops::verdict::Standing;
 use dynamo_types::shell::printable;
+use dynamo_types::wire::status::Liveness;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::Value;
@@ -151,18 +155,24 @@ impl Batch {
     async fn poll(&mut self) {
         let limit = if self.written == 0 { FIRST_POLL_TIMEOUT } else { POLL_TIMEOUT };
         let mut until = Instant::now() + limit;
+        let down_limit = probe_timeout(Some(Liveness::Down), limit);
+        let mut down_until = None;
         self.app.update(Event::Tick { now_ms: self.input.now_ms() });
         // The first responses reveal more nodes, and which of them can serve the cluster view.
         for round in 0..ROUNDS {
             let known = self.app.state.sources.len();
             self.input.send_due(&self.app.poll_targets());
-            while let Ok(Some(response)) = timeout_at(until, self.input.next()).await {
+            let mut deadline = until;
+            while let Ok(Some(response)) = timeout_at(deadline, self.input.next()).await {
                 self.ingest(response);
                 let state = &self.app.state;
                 let has_metadata =
                     state.latest.map.is_some() && (round == 0 || state.latest.cluster.is_some());
                 if has_metadata && self.input.is_settled() {
                     break;
+                }
+                if has_metadata && self.input.pending().into_iter().all(|address| self.is_down(address)) {
+                    deadline = until.min(*down_until.get_or_insert(Instant::now() + down_limit));
                 }
             }
             let state = &self.app.state;
@@ -176,11 +186,22 @@ impl Batch {
             }
         }
         for from in self.input.pending() {
-            let answer = Err(format!("no response within {} s", limit.as_secs()));
+            let waited = if self.is_down(from) { down_limit } else { limit };
+            let answer = Err(format!("no response within {} s", waited.as_secs_f64()));
             self.ingest(Response::new(self.input.now_ms(), from, answer));
         }
         self.app.update(Event::Tick { now_ms: self.input.now_ms() });
         self.app.notices.extend(recorder::attempt(&mut self.recorder, Recorder::flush));
+    }
+
+    /// Whether every node that reports on the member at this address sees it as down.
+    fn is_down(&self, address: SocketAddr) -> bool {
+        let latest = &self.app.state.latest;
+        let Some(&Some(node)) = latest.addresses().get(&address) else { return false };
+        let responsive = latest.polled().filter(|(_, source)| source.error().is_none());
+        let links =
+            responsive.filter_map(|(_, source)| source.last_status()).flat_map(|status| &status.peers);
+        is_cut_off(links.filter(|link| link.node == node).map(|link| link.liveness))
     }
 
     /// Waits for the reports that are due. The second round asks for bucket usage, of a node that answered the

@@ -54,6 +54,12 @@ pub fn each<'a>(
 }
 
 impl Observer {
+    /// An observer with the [timeout](probe_timeout) for a node of this liveness.
+    #[must_use]
+    pub fn for_liveness(&self, liveness: Option<Liveness>) -> Self {
+        self.clone().with_timeout(probe_timeout(liveness, self.timeout()))
+    }
+
     /// Fetches the status of each node, with per-node timeouts.
     ///
     /// Stops waiting for a node once its peers report it down, since it may have failed just before the call.

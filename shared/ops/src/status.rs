@@ -60,6 +60,10 @@ impl Observer {
         self
     }
 
+    pub(crate) fn timeout(&self) -> Duration {
+        self.channel.timeout
+    }
+
     /// The seed addresses.
     pub fn addresses(&self) -> &[SocketAddr] {
         self.channel.addresses()

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_client::ClientError;
-use dynamo_ops::Observer;
+use dynamo_ops::{Observer, poll};
 use dynamo_types::error::Failure;
 use dynamo_types::wire::audit::{AuditEntry, AuditLine, Chain};
+use dynamo_types::wire::status::Liveness;
 use futures_util::future::join_all;
 use serde_json::Value;
 
@@ -73,8 +74,10 @@ pub(super) async fn all(observer: &Observer, only: Option<&NodeRef>) -> Result<V
             only == *name || only == address.to_string() || id.is_some_and(|id| id.to_string() == only)
         });
     }
-    let requests = nodes.into_iter().map(async |(address, (node, _))| {
-        let read = read_log(observer, address).await.map_err(|error| node_error(&node, error));
+    let view = observer.newest_cluster(observer.addresses()).await.ok();
+    let requests = nodes.into_iter().map(async |(address, (node, id))| {
+        let liveness = view.as_ref().zip(id).and_then(|((view, _), id)| poll::liveness(view, id));
+        let read = read_log(observer, address, liveness).await.map_err(|error| node_error(&node, error));
         Audit { node, address, read }
     });
     let mut audits = join_all(requests).await;
@@ -110,7 +113,13 @@ async fn nodes(observer: &Observer) -> Result<BTreeMap<SocketAddr, (String, Opti
     Ok(nodes)
 }
 
-async fn read_log(observer: &Observer, address: SocketAddr) -> Result<AuditLog, ClientError> {
+async fn read_log(
+    observer: &Observer,
+    address: SocketAddr,
+    liveness: Option<Liveness>,
+) -> Result<AuditLog, ClientError> {
+    // A node that does respond gets the full timeout for its pages.
+    observer.for_liveness(liveness).whoami(address).await?;
     let mut log = AuditLog::default();
     let mut pages = Pages::new(0);
     while let Some(after) = pages.cursor() {

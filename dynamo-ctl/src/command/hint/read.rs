@@ -1,11 +1,11 @@
 //! Asks nodes for their hints.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::hint::{HintsKept, HintsView};
 use dynamo_types::wire::status::Liveness;
+use futures_util::future::join_all;
 
 use crate::cluster::partial::partial_failure;
 use crate::prelude::*;
@@ -30,10 +30,12 @@ impl HintReports {
 
     /// Queries the given nodes.
     pub(super) async fn of(members: &Members, nodes: Vec<NodeView>) -> Self {
-        let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.address).collect();
-        let answers = members.observer().fetch_all(&addresses, &Query::Hints).await;
+        let ask = async |node: &NodeView| {
+            members.observer().for_liveness(node.liveness).fetch(node.address, &Query::Hints).await
+        };
+        let answers = join_all(nodes.iter().map(ask)).await;
         let mut kept = Self { responses: Vec::new(), silent: Vec::new() };
-        for (node, (_, answer)) in nodes.into_iter().zip(answers) {
+        for (node, answer) in nodes.into_iter().zip(answers) {
             match answer {
                 Ok(view) => kept.responses.push((node, view)),
                 Err(error) => kept.silent.push((node.clone(), node_error(&node.name, error))),
