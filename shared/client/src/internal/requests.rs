@@ -7,6 +7,7 @@ use dynamo_types::key::{Key, Value};
 use dynamo_types::token::Token;
 use dynamo_types::wire::client::{Got, Written};
 use dynamo_types::wire::rpc::{Answer, Options, Verb};
+use dynamo_types::wire::trace::Traced;
 use dynamo_types::wire::update::{Operation, Precondition, Updated};
 use tokio::time::Instant;
 
@@ -98,13 +99,15 @@ impl Client {
             Verb::Update(_) | Verb::TraceUpdate(_) => {
                 self.send_at_most_once(&map, token, verb, deadline).await?
             }
-            Verb::Trace(_) => self.ask_in_turn(token, Call { options, ..call(verb)? }, deadline).await?,
+            Verb::Trace(Traced::Put(_)) => {
+                self.ask_in_turn(token, Call { options, ..call(verb)? }, deadline).await?
+            }
             _ => self.ask(&map, token, Call { options, ..call(verb)? }, deadline).await?,
         };
         Ok((completed.answer, completed.from.address))
     }
 
-    /// A trace comes from one coordinator, so the next is tried only if the previous one did nothing.
+    /// The trace of a put must come from the coordinator that wrote it, so the next is tried only if the previous one did nothing.
     async fn ask_in_turn(
         &self,
         token: Token,
