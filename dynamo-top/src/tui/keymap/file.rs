@@ -22,6 +22,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::{Action, Binding, Chord, Context, Keymap, QUIT_KEY};
+use crate::tui::pane::Pane;
 
 /// One error in a key-map file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -167,6 +168,13 @@ impl Reader<'_> {
         bindings.retain(|binding| !self.replaced.contains(&(binding.context, binding.action)));
         let mut ours = std::mem::take(&mut self.rebound);
         ours.sort_by_key(|rebound| rebound.line);
+        // The keys of the node detail are only shortcuts, so they yield to the user's.
+        let detail = Context::Pane(Pane::NodeDetail);
+        for wanted in ours.iter().map(|rebound| &rebound.binding) {
+            if [Context::Global, detail].contains(&wanted.context) {
+                bindings.retain(|default| (default.context, default.chord) != (detail, wanted.chord));
+            }
+        }
         for UserBinding { binding, line } in ours {
             let taken: Vec<&Binding> =
                 bindings.iter().filter(|other| self.conflicts(other, &binding)).collect();
