@@ -261,7 +261,9 @@ fn changes(lab: &Lab, registry: &mut ShapeRegistry) {
     expect(lab, 0, &["node", "join", "node-4"]);
     registry.record(lab, "plan show", 0, &["plan", "show"]);
     registry.record(lab, "plan diff", 0, &["plan", "diff"]);
-    registry.record(lab, "plan propose", 0, &["plan", "propose"]);
+    // Whether a proposal by load moves anything depends on the timing of the earlier requests.
+    let steady = r#"del(.items[] | select(.title == "by load"))"#;
+    registry.record(lab, "plan propose", 0, &["plan", "propose", "--jq", steady]);
     registry.record(lab, "transfer pause", 0, &["transfer", "pause"]);
     registry.record(lab, "plan commit", 0, &["plan", "commit", "--yes", "--force"]);
     let found = codes(lab, "paused");
