@@ -79,7 +79,7 @@ fn refuses_clients(snapshot: &ClusterSnapshot, name: &Name, report: &ServiceRepo
     let is_current = report.calm_ms.is_some_and(|calm_ms| calm_ms < CALM_MS);
     (is_current && failed >= snapshot.criteria.errors_least).then(|| {
         let what = format!("{} failed in {WINDOW_SECONDS}s: {name} has not joined", count(failed, "request"));
-        Diagnosis::new(Severity::Warning, Check::ClientErrors, what, format!("node join {name}"))
+        Diagnosis::new(Severity::Warning, Check::ClientErrors, what, "node list --all")
             .of(name)
             .advise("join it, or send clients only to nodes whose /health/ready endpoint succeeds")
     })
