@@ -89,6 +89,11 @@ pub fn lateness(witnesses: &[Witness<'_>]) -> Option<Explanation> {
     Some(Explanation { effect: effect(witnesses, |outcomes| outcomes.late, "are late")?, cause })
 }
 
+/// Describes the few requests that take most of a resource now, if there are such.
+pub(crate) fn costly_requests(witnesses: &[Witness<'_>]) -> Option<String> {
+    requests::costly_user(&requests::of(witnesses, CALM_MS)).map(|user| user.cause().text)
+}
+
 /// Why requests fail now.
 pub fn failure(witnesses: &[Witness<'_>]) -> Option<Explanation> {
     let all = requests::of(witnesses, u64::MAX);

@@ -28,7 +28,11 @@ fn current<'a>(findings: &'a mut [Diagnosis], codes: &[Check]) -> Option<&'a mut
 
 fn lateness(witnesses: &[Witness<'_>], findings: &mut Vec<Diagnosis>) {
     let Some(finding) = current(findings, &[Check::Objective]) else { return };
-    let Some(explanation) = explain::lateness(witnesses) else { return };
+    let Some(explanation) = explain::lateness(witnesses) else {
+        // The alert threshold is usually below the target, so requests can be slow without being late.
+        finding.evidence.splice(..0, explain::costly_requests(witnesses));
+        return;
+    };
     let symptom = std::mem::replace(&mut finding.what, explanation.to_string());
     finding.evidence.insert(0, symptom);
     finding.command = explanation.cause.command;
@@ -126,6 +130,20 @@ mod tests {
             "{finding:?}"
         );
         assert_eq!((finding.severity, finding.command.as_str()), (Severity::Warning, "node show node-3"));
+    }
+
+    #[test]
+    fn a_large_hot_value_is_named_while_requests_are_slow_but_not_late() {
+        let mut cluster = calm();
+        let mut large = cluster[0].requests[0].clone();
+        large.request.key = Some(b"promo:0".to_vec().into());
+        large.request.value_bytes = 900_000;
+        large.millirequests = 50_000;
+        cluster[0].requests.push(large);
+        let mut findings =
+            vec![Diagnosis::new(Severity::Warning, Check::Objective, "slow writes", "latency")];
+        run_checks(&with(cluster), &mut findings);
+        assert!(findings[0].evidence.concat().contains("for `promo:0` move "), "{findings:?}");
     }
 
     #[test]
