@@ -125,7 +125,7 @@ impl Coordinator {
         match (&mut operation, caller) {
             (Operation::Put(_), Caller::Client(_)) => self.never_retried.coordinates(id),
             (Operation::Get(get), _) if self.hedging.should_hedge(cx.now.monotonic, cx.config) => {
-                get.reserve_hedge_targets(view, &self.hedging);
+                get.reserve_hedge_targets(cx.me.node, view, &self.hedging);
             }
             _ => {}
         }

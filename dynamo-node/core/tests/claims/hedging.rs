@@ -116,3 +116,20 @@ fn a_replica_with_the_same_leaf_reads_its_record_only_for_a_sampled_get() {
     fixture.run_for(1_000);
     assert!(!fixture.store_mut(asked).damaged.contains(&row), "it was found and repaired");
 }
+
+/// The owner that seems down may have acknowledged a write together with either of the others.
+#[test]
+fn a_fallback_that_coordinates_a_read_queries_all_live_owners() {
+    for position in [0, 1] {
+        let config = Config { lean_from_gets_per_second: 0, ..Config::default() };
+        let mut fixture = Fixture::configured(4, Quorum::DEFAULT, config);
+        let owners = fixture.owners("cart");
+        let fallback = (1..=4).find(|node| !owners.contains(node)).unwrap();
+        fixture.stop(owners[2]);
+        fixture.run_for(10_000);
+        fixture.put(owners[0], "cart", "milk");
+        fixture.insert_record(owners[position], "cart", &record_of(7));
+        advance_to_offset(&mut fixture, 1);
+        assert_eq!(fixture.get(fallback, "cart").len(), 2, "owner {position} has a newer record");
+    }
+}

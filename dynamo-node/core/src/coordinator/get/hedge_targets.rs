@@ -39,8 +39,14 @@ pub(super) fn hedge_after_ms(cx: &Context<'_>, view: View<'_>) -> u64 {
 impl Get {
     /// Holds back all but the nearest and fastest replicas. Applies only to an ordinary get that targets all
     /// owners and has not yet sent its reads.
-    pub(in crate::coordinator) fn reserve_hedge_targets(&mut self, view: View<'_>, hedging: &Hedging) {
-        let are_owners = self.attempt.others.iter().all(|target| target.fallback_for.is_none());
+    pub(in crate::coordinator) fn reserve_hedge_targets(
+        &mut self,
+        me: NodeId,
+        view: View<'_>,
+        hedging: &Hedging,
+    ) {
+        let are_owners = self.list.readers.contains(&me)
+            && self.attempt.others.iter().all(|target| target.fallback_for.is_none());
         let is_whole = are_owners && self.attempt.others.len() + 1 == self.list.readers.len();
         // Query at least one, so that a stale local copy is still detected.
         let asked = usize::from(self.attempt.tally.needed()).saturating_sub(1).max(1);
