@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+pub use dynamo_ops::format_duration;
 use dynamo_types::quantity;
 pub use dynamo_types::quantity::format_bytes;
 
@@ -25,20 +26,6 @@ pub fn size(text: &str) -> Result<u64, String> {
 /// effectively never, so it becomes `None`.
 pub fn finite_expiry(expires_ms: Option<u64>) -> Option<u64> {
     expires_ms.filter(|expires_ms| *expires_ms < 1 << 53)
-}
-
-/// Formats milliseconds in the two largest whole units, such as `1h30m`.
-pub fn format_duration(ms: u64) -> String {
-    let seconds = ms / 1000;
-    let days = seconds / 86_400;
-    let hours = seconds / 3600 % 24;
-    let minutes = seconds / 60 % 60;
-    match (days, hours, minutes) {
-        (0, 0, 0) => format!("{seconds}s"),
-        (0, 0, _) => format!("{minutes}m{}s", seconds % 60),
-        (0, ..) => format!("{hours}h{minutes}m"),
-        _ => format!("{days}d{hours}h"),
-    }
 }
 
 /// A configured duration, without dropping its milliseconds.

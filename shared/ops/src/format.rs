@@ -25,8 +25,8 @@ pub(crate) fn abbreviate<T: ToString>(all: &[T]) -> String {
     if more == 0 { shown.join(", ") } else { format!("{} and {more} more", shown.join(", ")) }
 }
 
-/// Formats a duration in its two largest units.
-pub(crate) fn time(ms: u64) -> String {
+/// Formats milliseconds in the two largest whole units, such as `1h30m`.
+pub fn time(ms: u64) -> String {
     let seconds = ms / 1000;
     let days = seconds / 86_400;
     let hours = seconds / 3600 % 24;

@@ -30,4 +30,5 @@ pub mod zones;
 
 pub use admin::Administrator;
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
+pub use format::time as format_duration;
 pub use status::{Answers, Observer};
