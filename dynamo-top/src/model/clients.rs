@@ -77,8 +77,10 @@ impl Clients {
 
 /// The clients of one node, busiest first. History holds only those of the whole cluster.
 pub fn of_node(scene: &Scene<'_>, address: SocketAddr) -> Option<Vec<ClientRow>> {
-    let report =
-        scene.app.state.latest.source(address).clients().filter(|_| scene.app.clock.mode() == Mode::Live)?;
+    if scene.app.clock.mode() != Mode::Live {
+        return None;
+    }
+    let report = scene.app.state.latest.source(address).clients()?;
     let clients = merge_clients([report]);
     let active = clients.iter().filter(|client| client.connections > 0 || client.recent.requests > 0);
     Some(active.map(|client| row(client, &ClientSummary::default())).collect())

@@ -123,7 +123,7 @@ impl NodeGraphs {
         let resource = |figure| {
             let difference = comparison.as_ref().and_then(|comparison| comparison.difference(figure));
             Graph {
-                now: current(own.witness(), figure).filter(|_| own.is_current()),
+                now: if own.is_current() { current(own.witness(), figure) } else { None },
                 differs: difference.is_some(),
                 for_ms: difference.and_then(|difference| difference.for_ms),
                 ..Graph::new(

@@ -16,7 +16,11 @@ pub fn of(scene: &Scene<'_>) -> Verdicts {
         let report = scene.service(*address);
         if !scene.is_in_service(node) {
             // A node that has not joined refuses the clients that a load balancer sends to it.
-            report.iter().filter(|_| scene.is_live(node)).for_each(|report| verdicts.add(&name, report));
+            if scene.is_live(node)
+                && let Some(report) = report
+            {
+                verdicts.add(&name, report);
+            }
         } else if !scene.is_reporting(node) {
             if report.is_none_or(ServiceReport::has_clients) {
                 verdicts.doubt(&name, Reason::Silent);

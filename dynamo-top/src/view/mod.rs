@@ -114,7 +114,7 @@ pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
 pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
     let command = match ui.focused() {
         Pane::Overview | Pane::Nodes | Pane::NodeDetail => {
-            let detailed = model.node_graphs.as_ref().filter(|_| ui.pane == Pane::NodeDetail);
+            let detailed = if ui.pane == Pane::NodeDetail { model.node_graphs.as_ref() } else { None };
             let shown =
                 detailed.and_then(|node| model.nodes.rows.iter().find(|row| row.address == node.address));
             let selected = shown.or(nodes::selected(model, ui));

@@ -49,7 +49,8 @@ fn draw_graph(canvas: &mut Canvas<'_>, area: Rect, graph: &Graph, node: &NodeGra
         Subject::Resource(Figure::Memory) => node.memory_limit_bytes,
         _ => None,
     };
-    let values = graph.now.into_iter().chain(limit.filter(|_| is_wide && graph.now.is_some()));
+    let shown_limit = if is_wide && graph.now.is_some() { limit } else { None };
+    let values = graph.now.into_iter().chain(shown_limit);
     let figure = Vec::from_iter(values.map(|value| label(graph.subject, value))).join(" of ");
     let note = canvas.skin.span(figure, if graph.differs { Role::Warn } else { Role::Text });
     let name = title(graph.subject, is_wide);
@@ -70,7 +71,9 @@ fn draw_graph(canvas: &mut Canvas<'_>, area: Rect, graph: &Graph, node: &NodeGra
     ];
     let widget = graph::Graph { series: &series, top: (number(top), &top_label), skin: canvas.skin };
     (&widget).render(inner, canvas.buf);
-    if let Some(for_ms) = graph.for_ms.filter(|_| inner.bottom() < area.bottom()) {
+    if inner.bottom() < area.bottom()
+        && let Some(for_ms) = graph.for_ms
+    {
         let plot = inner.width.saturating_sub(widget.gutter() + 1);
         let x = widget.gutter() + 1 + cells(1.0 - number(for_ms) / number(SPAN_MS), plot);
         mark_start(canvas, area, x, canvas.model.axis.to_ms.saturating_sub(for_ms));

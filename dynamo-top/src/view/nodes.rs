@@ -69,7 +69,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
         listing::section(canvas, left, Pane::Clients);
         listing::section(canvas, right, Pane::Buckets);
     }
-    if let Some(node) = model.node_graphs.as_ref().filter(|_| spare.height >= node_graphs::HEIGHT_MIN)
+    if spare.height >= node_graphs::HEIGHT_MIN
+        && let Some(node) = &model.node_graphs
         && let Some(row) = model.nodes.rows.iter().find(|row| row.address == node.address)
     {
         node_graphs::draw(canvas, spare, node, &row.name);

@@ -75,7 +75,10 @@ impl Transaction {
     pub(super) fn only_key(&self) -> Option<Bytes> {
         let is_plain =
             self.queued.iter().all(|(command, _)| matches!(command.run, Run::Key(_) | Run::Keys(..)));
-        let (command, arguments) = self.queued.first().filter(|_| is_plain && self.scope.is_one_key())?;
+        if !is_plain || !self.scope.is_one_key() {
+            return None;
+        }
+        let (command, arguments) = self.queued.first()?;
         command.keys(arguments).next().cloned()
     }
 

@@ -162,7 +162,10 @@ impl Operation {
             Role::Request => Some(steps),
             Role::Redirected => None,
             // A line of a bulk request runs outside its command. So does the commit that several scripts share.
-            Role::Step => steps.join_command().filter(|_| port != Port::Redis && error.is_none()),
+            Role::Step => {
+                let outside = steps.join_command();
+                if port != Port::Redis && error.is_none() { outside } else { None }
+            }
         };
         if let Some(steps) = &whole {
             meter.count_command(&Command { name, kind, took, error, steps });
