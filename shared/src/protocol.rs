@@ -304,7 +304,7 @@ pub fn decode_from<T: DeserializeOwned>(
 }
 
 /// Decodes the message at the start of `bytes`, and returns it with the remainder.
-pub fn decode_first<'bytes, T: DeserializeOwned>(
+pub fn decode_first<'bytes, T: Deserialize<'bytes>>(
     protocol: Protocol,
     what: &'static str,
     bytes: &'bytes [u8],

@@ -33,6 +33,7 @@ pub mod scan;
 pub mod service;
 pub mod settings;
 pub mod slowlog;
+pub mod sorted;
 pub mod status;
 pub mod telemetry;
 pub mod trace;

@@ -11,7 +11,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::client::{Got, Sibling};
-use super::protocol::{decode_plain, encode_plain};
+use super::protocol::encode_plain;
+use super::sorted::{Sorted, copy};
 use crate::key::Value;
 
 /// By default, additions may grow a collection to this many members or fields. Merging is never limited.
@@ -133,7 +134,7 @@ impl Collection {
     }
 
     pub(super) fn decode(encoded: &Value) -> Option<Self> {
-        decode_plain("collection", encoded.as_bytes()).ok()
+        Sorted::decode(encoded).map(|sorted| sorted.into_collection(copy))
     }
 
     /// The value of its synthetic sibling.

@@ -117,8 +117,7 @@ fn stored(view: View<'_>, record: &Record, wall: Timestamp) -> Stored {
     let mut stored = Stored::default();
     let current = record.at(wall);
     stored.contents = current.contents(wall);
-    stored.data_type =
-        current.typed_contents(wall).map(|(data_type, _)| data_type).or(stored.contents.data_type());
+    stored.data_type = current.data_type(wall).or(stored.contents.data_type());
     stored.base = record.siblings.iter().map(|(&dot, sibling)| shown(view, dot, sibling)).collect();
     stored.entries =
         record.at(Timestamp(0)).entries().iter().map(|entry| contribution(view, entry)).collect();

@@ -1,10 +1,12 @@
-//! Plain reads. Several commands can share one fetch, which matters because it decodes a whole set or hash.
+//! Plain reads. Several commands can share one fetch, which matters because it reads a whole set or hash.
 
 use std::sync::{Arc, Weak};
 
 use dynamo_core::record::update::Draft;
 use dynamo_types::context::Context;
 use dynamo_types::key::Key;
+use dynamo_types::wire::client::{Got, Sibling};
+use dynamo_types::wire::sorted::look_up;
 use dynamo_types::wire::update::Operation;
 use tokio::sync::Mutex;
 
@@ -15,19 +17,45 @@ use crate::gateway::memory::Charge;
 
 /// A key as one fetch found it.
 struct Fetched {
-    draft: Draft,
+    decoded: Decoded,
     context: Option<Context>,
     exists: bool,
     _charge: Charge,
 }
 
+/// One lookup is cheaper in the encoded collection, and several in the decoded one.
+#[expect(clippy::large_enum_variant, reason = "a box would cost every plain GET an allocation")]
+enum Decoded {
+    Unread(Vec<Sibling>),
+    ReadOnce(Vec<Sibling>),
+    Whole(Draft),
+}
+
 impl Fetched {
     async fn new(database: &Database, key: &Key) -> Result<Self, Error> {
         let got = database.fetch(key).await?;
-        let draft = database.draft(got.as_ref())?;
         let charge = database.backend.memory.buffers.charge();
-        charge.set(draft.value_bytes());
-        Ok(Self { draft, exists: exists(got.as_ref()), context: got.map(|got| got.context), _charge: charge })
+        charge.set(got.as_ref().map_or(0, Got::value_bytes));
+        let exists = exists(got.as_ref());
+        let (context, siblings) = got.map_or_default(|got| (Some(got.context), got.siblings));
+        Ok(Self { decoded: Decoded::Unread(siblings), exists, context, _charge: charge })
+    }
+
+    fn apply(&mut self, database: &Database, key: &Key, call: &Call) -> Outcome {
+        let bucket = &database.name;
+        match &mut self.decoded {
+            Decoded::Unread(siblings) if let Some(output) = look_up(siblings, &call.operation) => {
+                self.decoded = Decoded::ReadOnce(std::mem::take(siblings));
+                call.reply(bucket, key, Ok(output), database.backend.now_ms())
+            }
+            Decoded::Unread(siblings) | Decoded::ReadOnce(siblings) => {
+                let mut draft = database.draft_of(siblings)?;
+                let outcome = call.apply(bucket, key, &mut draft);
+                self.decoded = Decoded::Whole(draft);
+                outcome
+            }
+            Decoded::Whole(draft) => call.apply(bucket, key, draft),
+        }
     }
 
     /// Call it only if the client gets the outcome: it has then seen the value that a GET returns.
@@ -51,7 +79,7 @@ impl Database {
         for call in calls {
             // The caller accounts for a single reply.
             held.grow(outcomes.last().map_or(0, codec::size))?;
-            outcomes.push(call.apply(&self.name, key, &mut fetched.draft));
+            outcomes.push(fetched.apply(self, key, call));
         }
         for (call, outcome) in calls.iter().zip(&outcomes) {
             fetched.record(self, key, call, outcome);
@@ -88,7 +116,7 @@ impl SharedFetch {
             Ok(fetched) => fetched,
             Err(error) => return Some(Err(error.clone())),
         };
-        let outcome = call.apply(&database.name, &self.key, &mut fetched.draft);
+        let outcome = fetched.apply(database, &self.key, call);
         if !is_reserved && !database.backend.memory.fits(codec::size(&outcome)) {
             return None;
         }

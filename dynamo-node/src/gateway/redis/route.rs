@@ -6,7 +6,7 @@ use dynamo_core::gateway::{Command, Condition, is_conditionally_written};
 use dynamo_core::record::update::Draft;
 use dynamo_types::error::{ErrorCode, Failure};
 use dynamo_types::key::Key;
-use dynamo_types::wire::client::Got;
+use dynamo_types::wire::client::{Got, Sibling};
 use dynamo_types::wire::types::DataType;
 use dynamo_types::wire::update::{Contents, Operation, Output, SetCondition, Update, Version};
 
@@ -175,8 +175,12 @@ impl Database {
 
     /// Builds a draft from the result of a plain read, to apply calls to.
     pub(super) fn draft(&self, got: Option<&Got>) -> Result<Draft, Failure> {
+        self.draft_of(got.map_or_default(|got| got.siblings.as_slice()))
+    }
+
+    pub(super) fn draft_of(&self, siblings: &[Sibling]) -> Result<Draft, Failure> {
         let environment = self.backend.environment(self.bucket()?, self.backend.now_ms())?;
-        Ok(Draft::new(got.map_or(Contents::Absent, |got| Contents::of(&got.siblings)), environment))
+        Ok(Draft::new(Contents::of(siblings), environment))
     }
 
     /// The always-writable form of an operation, unless it has to be atomic.

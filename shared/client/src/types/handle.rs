@@ -2,6 +2,7 @@
 
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::client::Got;
 use dynamo_types::wire::types::DataType;
 use dynamo_types::wire::update::{Contents, Operation, OperationError, Output};
 
@@ -26,8 +27,11 @@ impl Handle {
     }
 
     pub(super) async fn read(&self) -> Result<Contents, ClientError> {
-        let got = self.client.get_any(&self.bucket, &self.key, &self.options.for_get()).await?;
-        Ok(Contents::of(&got.siblings))
+        Ok(Contents::of(&self.get().await?.siblings))
+    }
+
+    pub(super) async fn get(&self) -> Result<Got, ClientError> {
+        self.client.get_any(&self.bucket, &self.key, &self.options.for_get()).await
     }
 
     /// Runs an operation that returns a sum or a count.
@@ -46,7 +50,7 @@ impl Handle {
         &self,
         decode: fn(Contents) -> Result<T, OperationError>,
     ) -> Result<(), TypedError> {
-        let got = self.client.get_any(&self.bucket, &self.key, &self.options.for_get()).await?;
+        let got = self.get().await?;
         decode(Contents::of(&got.siblings))?;
         let ConvergentOptions { w, strict, durability, timeout, .. } = self.options;
         let options =

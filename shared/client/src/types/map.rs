@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::sorted::look_up;
 use dynamo_types::wire::types::Collection;
-use dynamo_types::wire::update::{Contents, Operation, OperationError};
+use dynamo_types::wire::update::{Contents, Operation, OperationError, Output};
 
 use super::handle::{Handle, value, wrong_type};
 use super::{ConvergentOptions, TypedError};
@@ -50,7 +51,11 @@ impl Map {
     /// The value of one field.
     pub async fn get(&self, field: impl AsRef<[u8]>) -> Result<Option<Value>, TypedError> {
         let field = value(field);
-        Ok(self.fields().await?.remove(&field))
+        let siblings = self.0.get().await?.siblings;
+        match look_up(&siblings, &Operation::GetFields(vec![field.clone()])) {
+            Some(Output::Values(mut values)) => Ok(values.pop().flatten()),
+            _ => Ok(fields(Contents::of(&siblings))?.remove(&field)),
+        }
     }
 
     /// All fields with their values.

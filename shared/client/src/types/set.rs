@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use dynamo_types::id::Name;
 use dynamo_types::key::{Key, Value};
+use dynamo_types::wire::sorted::look_up;
 use dynamo_types::wire::types::Collection;
-use dynamo_types::wire::update::{Contents, Operation, OperationError};
+use dynamo_types::wire::update::{Contents, Operation, OperationError, Output};
 
 use super::handle::{Handle, value, wrong_type};
 use super::{ConvergentOptions, TypedError};
@@ -50,7 +51,11 @@ impl Set {
     /// Whether the set contains `member`.
     pub async fn contains(&self, member: impl AsRef<[u8]>) -> Result<bool, TypedError> {
         let member = value(member);
-        Ok(self.members().await?.contains(&member))
+        let siblings = self.0.get().await?.siblings;
+        match look_up(&siblings, &Operation::HasMembers(vec![member.clone()])) {
+            Some(Output::Flags(flags)) => Ok(flags == [true]),
+            _ => Ok(members(Contents::of(&siblings))?.contains(&member)),
+        }
     }
 
     /// Deletes the key, unless it has another type. Unlike [`Self::remove`], it can discard concurrent additions.

@@ -181,8 +181,7 @@ impl UpdateBatch {
         // The owners that were not read may have extended the TTL, and a stored expiry would erase the collection there.
         let doubt = match &self.read_failure {
             Some(failure) if expired.is_some() && self.sites.is_none() => {
-                let held = record.typed_contents(wall).map(|(held, _)| held);
-                held.filter(|held| held.is_collection()).map(|held| (held, failure))
+                record.data_type(wall).filter(|held| held.is_collection()).map(|held| (held, failure))
             }
             _ => None,
         };

@@ -1,13 +1,12 @@
 //! What a reader finds in a typed record.
 
-use std::collections::BTreeMap;
-
 use dynamo_types::key::Value;
 use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::client::{self, ClockEntry};
 use dynamo_types::wire::conflict::Circumstances;
 use dynamo_types::wire::protocol::with_plain;
-use dynamo_types::wire::types::{Collection, DataType};
+use dynamo_types::wire::sorted::Sorted;
+use dynamo_types::wire::types::DataType;
 use dynamo_types::wire::update::Contents;
 
 use super::super::{Content, Record, Sibling};
@@ -15,6 +14,21 @@ use super::{Item, Typed};
 use crate::record::update::number;
 use crate::time::Timestamp;
 use crate::version::{Actor, Dot};
+
+/// What a typed key holds.
+enum TypedValue<'a> {
+    Bytes(DataType, Value),
+    Collection(Sorted<&'a Value>),
+}
+
+impl TypedValue<'_> {
+    fn data_type(&self) -> DataType {
+        match self {
+            Self::Bytes(data_type, _) => *data_type,
+            Self::Collection(sorted) => sorted.data_type(),
+        }
+    }
+}
 
 impl Sibling {
     /// As clients get it.
@@ -51,20 +65,26 @@ impl Record {
 
     /// What operations see. Deadlines up to `wall` must have been applied.
     pub(crate) fn contents(&self, wall: Timestamp) -> Contents {
-        self.typed_contents(wall).map_or_else(|| self.base(wall), |(_, contents)| contents)
+        match self.typed_value(wall) {
+            Some(TypedValue::Bytes(_, value)) => Contents::Value(value, self.expires_ms()),
+            Some(TypedValue::Collection(sorted)) => {
+                Contents::Collection(sorted.into_collection(Value::clone), self.expires_ms())
+            }
+            None => self.base(wall),
+        }
     }
 
     /// The one sibling that stands for a typed key in a read. `None`: the plain siblings are all there is to show.
     ///
     /// Deadlines up to `wall` must have been applied.
     pub(crate) fn synthetic_sibling(&self, wall: Timestamp) -> Option<client::Sibling> {
-        let (data_type, contents) = self.typed_contents(wall)?;
+        let typed_value = self.typed_value(wall)?;
+        let data_type = typed_value.data_type();
         let changed = self.typed.as_ref()?.changed;
-        let expires_ms = contents.expires_ms();
-        let value = match contents {
-            Contents::Value(value, _) => value,
-            Contents::Collection(collection, _) => collection.encode(),
-            _ => return None,
+        let expires_ms = self.expires_ms();
+        let value = match typed_value {
+            TypedValue::Bytes(_, value) => value,
+            TypedValue::Collection(sorted) => sorted.encode(),
         };
         // The clock would also change when its entries are retired. That of consensus never is, and never repeats.
         let mut state = blake3::Hasher::new();
@@ -82,24 +102,26 @@ impl Record {
     }
 
     /// `None` if the typed part does not affect what the key holds.
-    pub(crate) fn typed_contents(&self, wall: Timestamp) -> Option<(DataType, Contents)> {
+    pub(crate) fn data_type(&self, wall: Timestamp) -> Option<DataType> {
+        self.typed_value(wall).as_ref().map(TypedValue::data_type)
+    }
+
+    fn typed_value(&self, wall: Timestamp) -> Option<TypedValue<'_>> {
         let typed = self.active_typed()?;
-        let expires_ms = self.expires().map(|at| at.0);
-        let counter = |base: i64| {
-            let sum = typed.count(base)?;
-            Some((DataType::Counter, Contents::Value(sum.to_string().into(), expires_ms)))
-        };
+        let counter =
+            |base: i64| Some(TypedValue::Bytes(DataType::Counter, typed.count(base)?.to_string().into()));
         match self.base(wall) {
-            Contents::Absent => counter(0).or_else(|| {
-                let collection = typed.collection()?;
-                Some((collection.data_type(), Contents::Collection(collection, expires_ms)))
-            }),
+            Contents::Absent => counter(0).or_else(|| typed.collection().map(TypedValue::Collection)),
             Contents::Value(value, _) => number::integer(value.as_bytes())
                 .ok()
                 .and_then(counter)
-                .or_else(|| typed.ttl.map(|_| (DataType::String, Contents::Value(value, expires_ms)))),
+                .or_else(|| typed.ttl.map(|_| TypedValue::Bytes(DataType::String, value))),
             _ => None,
         }
+    }
+
+    fn expires_ms(&self) -> Option<u64> {
+        self.expires().map(|at| at.0)
     }
 
     /// Siblings with equal values count as one.
@@ -110,14 +132,14 @@ impl Record {
             Some(first) if live().any(|sibling| sibling.content != *first) => {
                 Contents::Siblings(live().count())
             }
-            Some(Content::Value(value)) => Contents::Value(value.clone(), self.expires().map(|at| at.0)),
+            Some(Content::Value(value)) => Contents::Value(value.clone(), self.expires_ms()),
             Some(Content::Tombstone) | None => Contents::Absent,
         }
     }
 }
 
 impl Typed {
-    fn collection(&self) -> Option<Collection> {
+    fn collection(&self) -> Option<Sorted<&Value>> {
         let of_name =
             self.entries.chunk_by(|one, next| one.id().0 == next.id().0 && one.id().1 == next.id().1);
         let winners =
@@ -125,12 +147,12 @@ impl Typed {
         let items = winners.map(|entry| &entry.item);
         Some(match self.entries.first()?.item {
             Item::Total(_) => return None,
-            Item::Field(..) => Collection::Map(items.map_while(field).collect::<BTreeMap<_, _>>()),
-            Item::Member(_) => Collection::Set(items.filter_map(Item::name).cloned().collect()),
+            Item::Field(..) => Sorted::Map(items.map_while(field).collect()),
+            Item::Member(_) => Sorted::Set(items.filter_map(Item::name).collect()),
         })
     }
 }
 
-fn field(item: &Item) -> Option<(Value, Value)> {
-    if let Item::Field(field, value) = item { Some((field.clone(), value.clone())) } else { None }
+fn field(item: &Item) -> Option<(&Value, &Value)> {
+    if let Item::Field(field, value) = item { Some((field, value)) } else { None }
 }
