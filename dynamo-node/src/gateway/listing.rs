@@ -25,6 +25,14 @@ impl KeyScanner {
         Self(Some(scan))
     }
 
+    /// Ends with the token `last`.
+    pub(super) fn ending_at(mut self, last: Token) -> Self {
+        if let Some(scan) = &mut self.0 {
+            scan.last = last;
+        }
+        self
+    }
+
     /// Overrides the bucket's R.
     pub(super) fn with_r(mut self, r: Option<u8>) -> Self {
         if let Some(scan) = &mut self.0 {

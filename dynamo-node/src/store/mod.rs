@@ -304,7 +304,9 @@ fn first_token(query: &StoreQuery) -> Token {
         | StoreQuery::Verify { arc, .. }
         | StoreQuery::KnownQuarantined { arc, .. }
         | StoreQuery::Garbage { arc, .. } => arc.first,
-        StoreQuery::Roots { partitions } => partitions.first().map_or(start, |(_, arc)| arc.first),
+        StoreQuery::Roots { partitions } | StoreQuery::Counts { partitions, .. } => {
+            partitions.first().map_or(start, |(_, arc)| arc.first)
+        }
         StoreQuery::Conflicts { after, .. } | StoreQuery::Quarantined { after, .. } => {
             after.as_ref().map_or(start, Row::token)
         }

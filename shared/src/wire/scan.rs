@@ -6,6 +6,7 @@ use crate::id::BucketId;
 use crate::key::Key;
 use crate::token::{PartitionId, Partitions, Token};
 use crate::wire::client::{Got, KEYS_PAGE_MAX};
+use crate::wire::protocol::InfoSince;
 
 /// Asks for one page of the keys in a token range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -201,11 +202,14 @@ pub struct DigestPage {
     pub next: Option<Token>,
     /// In ring order, if they were requested. They may leave gaps.
     pub leaves: Vec<LeafDigests>,
+    /// How many keys a listing would find, for some of the partitions that have a digest. In ring order.
+    #[serde(with = "InfoSince::<8>")]
+    pub key_counts: Vec<(PartitionId, u64)>,
 }
 
 impl DigestPage {
     /// A page of these digests.
     pub fn new(digests: Vec<Digest>, next: Option<Token>) -> Self {
-        Self { digests, next, leaves: Vec::new() }
+        Self { digests, next, leaves: Vec::new(), key_counts: Vec::new() }
     }
 }

@@ -51,6 +51,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
         validity: ReadValidity::CaughtUp,
         purge_epoch: 0,
         root: None,
+        keys: None,
     };
     let batch = ScanBatch {
         entries: Vec::new(),
@@ -63,9 +64,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
     update_validity(view, &mut step.batch);
     let wants_roots = matches!(step.asked.detail, ScanDetail::Roots | ScanDetail::Leaves);
     let query = if wants_roots && !partitions.is_empty() {
-        StoreQuery::Roots {
-            partitions: partitions.iter().map(|&partition| (partition, view.arc(partition))).collect(),
-        }
+        StoreQuery::Roots { partitions: arcs(view, &step.asked) }
     } else {
         StoreQuery::Epochs { partitions }
     };
@@ -91,6 +90,17 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, mut step: Box<ScanSt
                 let spans = owned_ranges(view, &step.asked).map(Span::of).collect();
                 return cx.query(StoreQuery::Leaves { spans }, Pending::Scan(step));
             }
+            // The counters include keys whose entries are all hidden, which only sites write (rule P21).
+            if step.asked.filter.prefix.is_empty() && !view.state().local_quorums {
+                let buckets = step.asked.filter.buckets.clone();
+                let partitions = arcs(view, &step.asked);
+                return cx.query(StoreQuery::Counts { buckets, partitions }, Pending::Scan(step));
+            }
+            update_validity(view, &mut step.batch);
+            return send(cx, view, *step);
+        }
+        Outcome::Query(Found::Counts(counts)) => {
+            step.batch.partitions.iter_mut().zip(counts).for_each(|(status, keys)| status.keys = keys);
             update_validity(view, &mut step.batch);
             return send(cx, view, *step);
         }
@@ -250,6 +260,10 @@ fn next_query(view: View<'_>, step: &ScanStep) -> Option<StoreQuery> {
         _ => WithRecords::All,
     };
     Some(StoreQuery::ScanKeys { ranges, limit, filter: asked.filter.clone(), with_records })
+}
+
+fn arcs(view: View<'_>, asked: &ScanRead) -> Vec<(PartitionId, TokenRange)> {
+    asked.source.partitions().iter().map(|&(partition, _)| (partition, view.arc(partition))).collect()
 }
 
 /// What is left to read of each partition.

@@ -61,6 +61,9 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             };
             Found::Roots(partitions.iter().map(read).collect())
         }
+        StoreQuery::Counts { buckets, partitions } => Found::Counts(
+            partitions.iter().map(|&(partition, arc)| store.count(buckets, partition, arc)).collect(),
+        ),
         StoreQuery::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
         StoreQuery::Leaves { spans } => {
             let leaves = spans.iter().flat_map(|span| span.first..=span.last());

@@ -51,6 +51,8 @@ pub enum Found {
     HintedOwners(Vec<(NodeId, u64)>),
     /// Each root with the purge epoch before the read, in request order.
     Roots(Vec<(u128, u64)>),
+    /// In request order. See [`StoreView::count`](super::StoreView::count).
+    Counts(Vec<Option<u64>>),
     /// In request order.
     Sums(Vec<u128>),
     Leaves(Vec<(u32, u64)>),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use dynamo_types::id::NodeId;
+use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::conflict::ConflictNote;
 
@@ -241,6 +241,12 @@ impl StoreView for MemoryStore {
             (row.clone(), (!self.damaged.contains(row)).then(|| record.summary(|| record.hash())))
         });
         (!self.lacks_key_index).then(|| IndexedKeys::new(keys.collect(), range.last, limit))
+    }
+
+    fn count(&self, buckets: &[BucketId], _: PartitionId, arc: TokenRange) -> Option<u64> {
+        let rows = self.rows(arc.first, arc.last, None);
+        let valued = rows.filter(|(row, record)| buckets.contains(&row.bucket()) && record.has_value());
+        valued.map(|(_, record)| record.visible_until().is_none().then_some(1)).sum()
     }
 
     fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Corrupt> {

@@ -1,6 +1,6 @@
 //! The read-only store queries.
 
-use dynamo_types::id::NodeId;
+use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::token::{PartitionId, Partitions, Token};
 
 use super::page::PageRead;
@@ -55,6 +55,8 @@ pub enum StoreQuery {
     HintedOwners,
     /// The Merkle roots of several partitions.
     Roots { partitions: Vec<(PartitionId, TokenRange)> },
+    /// How many keys of these buckets have a value, in each of several partitions.
+    Counts { buckets: Vec<BucketId>, partitions: Vec<(PartitionId, TokenRange)> },
     /// The sums of several spans of leaves.
     Sums { spans: Vec<Span> },
     /// The shortened values of the leaves in several spans, without those that are zero.

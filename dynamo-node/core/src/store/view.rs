@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use dynamo_types::id::NodeId;
+use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::conflict::ConflictNote;
 use serde::{Deserialize, Serialize};
@@ -104,6 +104,9 @@ pub trait StoreView {
         limit: usize,
         wants_records: bool,
     ) -> Option<IndexedKeys>;
+
+    /// How many keys of these buckets have a value in a partition. `None`: one may expire, or the count is not known exactly.
+    fn count(&self, buckets: &[BucketId], partition: PartitionId, arc: TokenRange) -> Option<u64>;
 
     /// Like [`Self::stored`], but returns the stored bytes with their hashes verified. `None`: corrupt.
     ///

@@ -275,6 +275,32 @@ fn a_digest_changes_with_a_write_and_needs_every_owner_to_agree() {
     assert_eq!(digests(&mut fixture, 1).len(), 0);
 }
 
+#[test]
+fn keys_are_counted_only_where_every_owner_agrees_and_none_expires() {
+    let mut fixture = Fixture::of(3);
+    let counts = |fixture: &mut Fixture| {
+        let asked = Verb::Digests(RecordScan::new(vec![fixture.bucket()]));
+        let Ok(Answer::Digests(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
+        (page.key_counts.len(), page.key_counts.iter().map(|(_, keys)| keys).sum::<u64>())
+    };
+    write(&mut fixture, 1, "key");
+    fixture.delete(1, "key-0");
+    assert_eq!(counts(&mut fixture), (16, 39));
+
+    let mut put = fixture.put_of("session", Some("milk"), &RequestOptions::default());
+    put.time_to_live_ms = Some(60_000);
+    fixture.ask_within(4_000, 1, None, Verb::Put(put)).unwrap();
+    assert_eq!(counts(&mut fixture).0, 15);
+    fixture.delete(1, "session");
+    assert_eq!(counts(&mut fixture), (16, 39));
+
+    without_node_3(&mut fixture, |fixture| {
+        fixture.delete(1, "key-1");
+        Keys::new()
+    });
+    assert_eq!(counts(&mut fixture).0, 15);
+}
+
 /// How many records and summaries the owners have sent.
 fn rows_sent(fixture: &Fixture) -> (usize, usize) {
     let batches = fixture.delivered.iter().filter_map(|message| match &message.body {

@@ -89,16 +89,6 @@ async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
     Ok(usize::from(database.call(key, &Operation::Delete.into()).await? == Reply::Integer(1)))
 }
 
-pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
-    let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Integer(0)) };
-    let mut scanner = KeyScanner::new(&database.backend, bucket.id, None)?;
-    let mut count = 0;
-    while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
-        count += keys.len();
-    }
-    Ok(Reply::number(count))
-}
-
 pub(super) async fn keys(database: &Database, args: &[Bytes]) -> Outcome {
     let pattern = pattern(args.first().ok_or_else(Error::syntax)?)?;
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Array(Vec::new())) };

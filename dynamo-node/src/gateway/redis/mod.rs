@@ -15,7 +15,7 @@
 //! | `server`, `info`, `diagnostics` | server commands |
 //! | `sentinel`, `failover` | discovery commands, and when clients are sent to another node |
 //! | `accounting` | counts commands, and applies rate limits |
-//! | `strings`, `collections`, `expiry`, `keyspace`, `flush` | data commands on a `database` |
+//! | `strings`, `collections`, `expiry`, `keyspace`, `size`, `flush` | data commands on a `database` |
 //! | `contexts` | per-connection causal contexts, for buckets that keep siblings |
 
 mod accounting;
@@ -50,6 +50,7 @@ mod scripts;
 mod sentinel;
 mod server;
 mod session;
+mod size;
 mod strings;
 mod table;
 mod task;

@@ -16,7 +16,7 @@ use super::database::{Database, parse_key};
 use super::expiry::{self, Unit};
 use super::session::Session;
 use super::{
-    check, diagnostics, eval, flush, info, keyspace, rename, scripts, sentinel, server, strings, watch,
+    check, diagnostics, eval, flush, info, keyspace, rename, scripts, sentinel, server, size, strings, watch,
 };
 use crate::gateway::access::Access::{self, Read, Write};
 use crate::gateway::memory::Claim;
@@ -219,7 +219,7 @@ pub(super) static COMMANDS: &[Command] = &[
         .checked_by(|_, args| keyspace::parse_scan(args).map(drop)),
     data!("keys", 2, Read, NO_KEY, keyspace::keys)
         .checked_by(|_, args| args.iter().try_for_each(|arg| keyspace::pattern(arg).map(drop))),
-    data!("dbsize", 1, Read, NO_KEY, keyspace::size),
+    data!("dbsize", 1, Read, NO_KEY, size::size),
     data!("flushdb", -1, Write, NO_KEY, flush::flush)
         .checked_by(|database, args| flush::check_flush(slice::from_ref(database), args)),
     data!("flushall", -1, Write, NO_KEY, flush::flush_all)

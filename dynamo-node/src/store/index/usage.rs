@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;
+use dynamo_core::store::TokenRange;
 use dynamo_types::id::BucketId;
 use dynamo_types::token::{PartitionId, Partitions, Token};
 use dynamo_types::wire::usage::Usage;
@@ -57,6 +58,23 @@ impl ShardUsage {
         {
             adjust(&mut recount.counts, row.bucket(), before, after);
         }
+    }
+
+    /// See [`StoreView::count`](dynamo_core::store::StoreView::count).
+    pub(crate) fn lasting_keys(
+        &self,
+        buckets: &[BucketId],
+        partition: PartitionId,
+        arc: TokenRange,
+    ) -> Option<u64> {
+        let partitions = self.partitions?;
+        let counted =
+            TokenRange { first: partitions.first_token(partition), last: partitions.last_token(partition) };
+        if counted != arc || self.recounts.contains_key(&partition) {
+            return None;
+        }
+        let usages = buckets.iter().filter_map(|bucket| self.counts.get(&partition)?.get(bucket));
+        usages.map(|usage| (usage.expiring == 0).then_some(usage.keys)).sum()
     }
 
     /// Starts or restarts the recount of a token's partition.

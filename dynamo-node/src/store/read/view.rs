@@ -14,7 +14,7 @@ use dynamo_core::store::{
     Corrupt, HintBody, Hinted, IndexedKeys, PurgeEpoch, QuarantineEntry, ScanFilter, Span, StoreView, Stored,
     TokenRange,
 };
-use dynamo_types::id::NodeId;
+use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::token::{PartitionId, Token};
 use dynamo_types::wire::conflict::ConflictNote;
 use dynamo_types::wire::usage::Usage;
@@ -363,6 +363,10 @@ impl StoreView for ShardView<'_> {
         wants_records: bool,
     ) -> Option<IndexedKeys> {
         self.state.indexed(filter, range, limit, wants_records)
+    }
+
+    fn count(&self, buckets: &[BucketId], partition: PartitionId, arc: TokenRange) -> Option<u64> {
+        self.state.usage(self.state.shard_of(arc.first)).lasting_keys(buckets, partition, arc)
     }
 
     fn encoded(

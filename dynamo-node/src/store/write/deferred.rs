@@ -223,6 +223,7 @@ fn runs_beside_writes(query: &StoreQuery) -> bool {
         | Query::Agreed { .. }
         | Query::HintedOwners
         | Query::Roots { .. }
+        | Query::Counts { .. }
         | Query::Sums { .. }
         | Query::Leaves { .. }
         | Query::Epochs { .. } => false,

@@ -28,6 +28,12 @@ pub(super) fn of_partition(round: &Round, merged: &Merged<'_>, partition: Partit
     (agree && merged.rows(round.reads_at).next().is_none()).then(|| Digest::new(partition, root, reap_epoch))
 }
 
+/// The number of keys in a partition that has a digest. Owners count after they read the root, so they can still differ.
+pub(super) fn key_count(round: &Round, merged: &Merged<'_>, partition: PartitionId) -> Option<u64> {
+    let keys = statuses(round, merged, partition).next()?.keys?;
+    statuses(round, merged, partition).all(|status| status.keys == Some(keys)).then_some(keys)
+}
+
 /// The digests of the leaves that lie wholly in a range of one partition.
 pub(super) fn of_leaves(
     round: &Round,

@@ -302,8 +302,13 @@ impl Scan {
             let needed = self.quorum(view, &merged, owners).map_err(|failure| (partition, failure))?;
             if self.page.kind == RequestKind::Digests {
                 let has_all_members = has_all_hints && merged.counted == owners;
-                if has_all_members && range == view.arc(partition) {
-                    self.page.digests.extend(digest::of_partition(&self.round, &merged, partition));
+                if has_all_members
+                    && range == view.arc(partition)
+                    && let Some(digest) = digest::of_partition(&self.round, &merged, partition)
+                {
+                    self.page.digests.push(digest);
+                    let keys = digest::key_count(&self.round, &merged, partition);
+                    self.page.key_counts.extend(keys.map(|keys| (partition, keys)));
                 }
                 if self.page.detail == ScanDetail::Leaves {
                     let leaves = digest::of_leaves(&self.round, &merged, (partition, range), has_all_members);

@@ -54,6 +54,7 @@ pub(super) struct Page {
     records: Vec<ScannedRecord>,
     pub(super) digests: Vec<Digest>,
     pub(super) leaf_digests: Vec<LeafDigests>,
+    pub(super) key_counts: Vec<(PartitionId, u64)>,
     bytes: usize,
     is_at_end: bool,
     has_progress: bool,
@@ -99,6 +100,7 @@ impl Page {
             records,
             digests,
             leaf_digests,
+            key_counts: Vec::new(),
             bytes: 0,
             is_at_end,
             has_progress: false,
@@ -169,6 +171,7 @@ impl Page {
             RequestKind::Digests => {
                 let mut page = DigestPage::new(take(&mut self.digests), token);
                 page.leaves = take(&mut self.leaf_digests);
+                page.key_counts = take(&mut self.key_counts);
                 Answer::Digests(page)
             }
         }

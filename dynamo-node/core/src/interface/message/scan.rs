@@ -1,6 +1,7 @@
 //! The messages between the coordinator of a scan and the other members (rule P16).
 
 use dynamo_types::token::{PartitionId, Token};
+use dynamo_types::wire::protocol::InfoSince;
 use serde::{Deserialize, Serialize};
 
 use super::ReadValidity;
@@ -89,4 +90,7 @@ pub struct ReplicaStatus {
     pub purge_epoch: u64,
     /// The Merkle root, if it was requested.
     pub root: Option<u128>,
+    /// With the root: how many of the scanned keys have a value, if the store's counters tell that.
+    #[serde(with = "InfoSince::<8>")]
+    pub keys: Option<u64>,
 }
