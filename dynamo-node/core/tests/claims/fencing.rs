@@ -540,6 +540,27 @@ fn a_new_owner_takes_a_partition_over_even_before_it_learns_of_its_turn() {
 }
 
 #[test]
+fn an_incoming_owner_can_name_the_coordinator_that_took_over_during_the_move() {
+    let mut fixture = with_bucket(ConflictPolicy::Lww, false);
+    fixture.add_node(5);
+    fixture.is_lost = |body| matches!(body, Body::AntiEntropy(_));
+    fixture.change(1, &[join(5)]);
+    fixture.run_for(1_000);
+    let state = &fixture.metadata(1).unwrap().state;
+    let placed = |key: &str| state.placed(state.partitions.of(fixture.row(key).token()));
+    let mut keys = (0..100).map(|number| format!("key-{number}"));
+    let key = keys.find(|key| placed(key).is_filling(NodeId(5))).unwrap();
+    let first = placed(&key).readers()[0].0;
+
+    // It is the only replica that a successor on the new list is sure to ask, if that replaces all owners.
+    let call = begin(&mut fixture, first, &key, Operation::Delete);
+    finish(&mut fixture, call).unwrap();
+    let mut promises =
+        fixture.delivered.iter().filter(|sent| matches!(sent.body, Body::Turn(Turn::Promise { .. })));
+    assert!(promises.any(|sent| sent.from == NodeId(5)));
+}
+
+#[test]
 fn a_turn_that_ends_between_a_promise_and_a_recall_still_passes_to_the_oldest_write() {
     // The reservation lapses after a second.
     for takeover_ms in (970..1_030).step_by(10) {

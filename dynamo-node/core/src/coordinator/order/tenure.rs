@@ -309,12 +309,16 @@ impl Tenure {
         let Some(era) = view.members.eras.current() else { return };
         let now = cx.now.monotonic;
         let owners = view.local_readers(self.partition);
-        let missing = owners.iter().copied().filter(|owner| !promisers.contains(owner));
-        if owners.len() - missing.clone().count() >= majority_of(owners.len()) {
+        if owners.iter().filter(|owner| promisers.contains(owner)).count() >= majority_of(owners.len()) {
             self.stage = Stage::Recalling(Takeover { began: now, resend_at: now, ..*takeover });
         } else if now >= takeover.resend_at {
             let epoch = Epoch { era, number: takeover.number };
             let prepare = Turn::Prepare { token: view.arc(self.partition).first, epoch };
+            // During a move, a successor may ask only the other list for its predecessors.
+            let holders = view.state().placed(self.partition).holders();
+            let missing = holders
+                .into_iter()
+                .filter(|&node| !promisers.contains(&node) && !view.members.is_remote(node));
             missing.for_each(|owner| cx.send(owner, Body::Turn(prepare.clone())));
             *takeover = takeover.sent(now);
         }
