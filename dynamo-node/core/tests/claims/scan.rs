@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::config::Config;
-use dynamo_core::interface::message::{Body, ScanDetail};
+use dynamo_core::interface::message::{Body, ScanDetail, ScanSource};
 use dynamo_types::error::Failure;
 use dynamo_types::key::Key;
 use dynamo_types::quorum::Quorum;
@@ -193,6 +193,23 @@ fn a_thousand_partitions_take_three_round_trips() {
     let Ok(Answer::Scanned(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
     assert_eq!((page.keys.len(), page.next), (keys.len(), None));
     assert_eq!(fixture.count_delivered(|body| matches!(body, Body::Scan(_))), 3 * 2);
+}
+
+#[test]
+fn a_slow_page_keeps_the_round_that_it_has_begun() {
+    let mut fixture = Fixture::with_partitions(1_024, 3, Quorum::majority(3).unwrap(), Config::default());
+    fixture.delay_links(&[[1, 2], [1, 3]], 350);
+    let scan = Scan::new(fixture.bucket());
+    let call = fixture.begin(4_000, 1, None, Verb::Scan(scan));
+    let Ok(Answer::Scanned(page)) = fixture.await_reply(call) else { panic!("no page") };
+
+    let asked = fixture.delivered.iter().filter_map(|sent| match &sent.body {
+        Body::Scan(read) if let ScanSource::Objects(partitions) = &read.source => Some(partitions.last()?.0),
+        _ => None,
+    });
+    let partitions = fixture.metadata(1).unwrap().state.partitions;
+    let unlisted = partitions.of(page.next.unwrap());
+    assert!(unlisted > PartitionId(100) && asked.max() < Some(unlisted), "{unlisted:?}");
 }
 
 #[test]

@@ -49,7 +49,7 @@ const STRAGGLER_MS: u64 = 100;
 /// The same for digests. They need every member, and without them a backup reads the partitions in full.
 const DIGEST_STRAGGLER_MS: u64 = 400;
 
-/// A page that has made progress ends after this long, before its client tries another node.
+/// A page that has made progress starts no round after this long, so that it ends before its client tries another node.
 const PAGE_MS: u64 = 500;
 
 /// The retry delay after a placement mismatch.
@@ -227,7 +227,11 @@ impl Scan {
             }
             is_round_over = false;
         }
-        if self.page.is_enough() || (self.page.has_progress() && now >= self.began.plus_ms(PAGE_MS)) {
+        // The members have read the whole round already, so it is abandoned only if one of them seems to have failed.
+        let may_end = is_round_over || self.unresponsive(view).any(|node| !view.members.is_up(node));
+        if self.page.is_enough()
+            || (may_end && self.page.has_progress() && now >= self.began.plus_ms(PAGE_MS))
+        {
             let answer = self.page.take_answer();
             return self.answer(cx, view, Ok(answer));
         }
