@@ -10,7 +10,6 @@ use dynamo_types::wire::types::DataType;
 use dynamo_types::wire::update::Operation;
 use futures_util::future::join_all;
 
-use super::CONCURRENCY_MAX;
 use super::call::{Call, Format};
 use super::codec::{Error, OK, Outcome, Reply, keyword};
 use super::database::{Database, database_count};
@@ -18,6 +17,9 @@ use super::keyspace::next_keys;
 use crate::gateway::access::Access;
 use crate::gateway::arrival;
 use crate::gateway::listing::KeyScanner;
+
+/// Deletes that run together share their packets and syncs.
+const KEYS_AT_ONCE: usize = 256;
 
 pub(super) async fn flush(database: &Database, args: &[Bytes]) -> Outcome {
     flush_databases("FLUSHDB", slice::from_ref(database), args).await
@@ -111,7 +113,7 @@ async fn flush_listed(
     progress: &mut Progress,
 ) -> Result<(), Error> {
     while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
-        for keys in keys.chunks(CONCURRENCY_MAX) {
+        for keys in keys.chunks(KEYS_AT_ONCE) {
             progress.has_begun = true;
             database.caller.add_cost(&database.backend, keys.len());
             database.caller.meter.count(keys.len() as u64, None);
