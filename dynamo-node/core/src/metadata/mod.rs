@@ -226,7 +226,7 @@ pub struct InitialState {
 impl From<InitialState> for ClusterState {
     fn from(first: InitialState) -> Self {
         // Each step of a change takes a version, so a large ring takes large steps.
-        let partitions_at_once = CONCURRENT_PARTITIONS.max(first.partitions.count() / 64);
+        let partitions_at_once = CONCURRENT_PARTITIONS.max(first.partitions.count() / 16);
         Self {
             cluster: first.cluster,
             name: first.name,
