@@ -41,6 +41,13 @@ const GUIDES: &[Guide] = &[
         see_also: "`dynamo-ctl-cluster-prepare`(1), `dynamo-node-install`(1), `dynamo-ctl-apply`(1)",
     },
     Guide {
+        name: "dynamo-buckets",
+        summary: "choose a bucket for carts, sessions, counters and unique names",
+        file: "buckets.md",
+        text: include_str!("../../../shared/docs/guides/buckets.md"),
+        see_also: "`dynamo-ctl-bucket-set`(1), `dynamo-types`(7)",
+    },
+    Guide {
         name: "dynamo-applications",
         summary: "authentication, consistency, outcomes and limits of all interfaces",
         file: "applications.md",
@@ -203,7 +210,7 @@ const GUIDES: &[Guide] = &[
     },
     Guide {
         name: "dynamo-release-notes",
-        summary: "fixed data loss and required actions in each release",
+        summary: "what each release requires of you",
         file: "release-notes.md",
         text: include_str!("../../../shared/docs/reference/release-notes.md"),
         see_also: "`dynamo-ctl-upgrade`(1)",

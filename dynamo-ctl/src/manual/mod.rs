@@ -111,6 +111,7 @@ fn sections(page: &str, tasks: Tasks) -> Vec<Section> {
         PROGRAM => &[
             "dynamo(7)",
             "dynamo-first-cluster(7)",
+            "dynamo-buckets(7)",
             "dynamo-applications(7)",
             "dynamo-http(7)",
             "dynamo-redis(7)",

@@ -150,6 +150,7 @@ pub(super) const TUTORIAL: &str = include_str!("../../../shared/docs/guides/tuto
 /// The guides that use the tutorial's cluster.
 pub(super) const GUIDES: &str = concat!(
     include_str!("../../../shared/docs/guides/conflicts.md"),
+    include_str!("../../../shared/docs/guides/buckets.md"),
     include_str!("../../../shared/docs/guides/scripting.md"),
     include_str!("../../../shared/docs/guides/membership.md"),
     include_str!("../../../shared/docs/guides/rebalancing.md"),

@@ -22,6 +22,27 @@
 //!
 //! A seed always gives the same run: there are no threads, real clocks or other sources of randomness.
 //! Messages use the real codec, and disks run the core's store functions.
+//!
+//! The simulator does not cover:
+//!
+//! - Gets that overlap a write, scripts, and expiry with skewed clocks, in runs with `--races`. With `--failover`, any
+//!   expiry, purge or ring change.
+//! - The safety of conditional writes after an undetectable disk rollback, or once a majority of a key's owners lack data
+//!   at the same time. A key that has both plain and conditional writes is checked only until the first data loss.
+//! - Whether an addition to a counter, set or map survives a reset or a TTL change that it has not seen.
+//! - The exact results of those types in a last-writer-wins bucket, after an unknown outcome or data loss.
+//! - Their size limits and overflow, their expiry after a clock jump, and their join laws after a vector clock was
+//!   truncated.
+//! - The `restore` command itself. Simulated clients only follow its procedure.
+//! - A change of N with fewer members than N, or with the loss of more than one disk or zone. If such a run uses N=1 or
+//!   N=2, it loses no disk at all.
+//! - A wiped or restored disk in a run that destroys members, or an override of members that are still running.
+//! - Congestion control.
+//! - `hint drop`, certificate revocation, cloned machines or the daemon's real dialling.
+//! - An undetectable disk rollback during a ring or address change. That is a copy from the node's last run, or from an
+//!   earlier run while no peer that saw a later one is reachable. The node may lack acknowledged writes until the next
+//!   repair, and may vote twice, which can fork the metadata while a member is down. Hence the restore procedure.
+//! - The loss of every copy of, and vote for, a metadata version. Its number is then reused.
 
 pub mod administrators;
 pub mod check;

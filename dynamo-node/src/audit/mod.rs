@@ -13,6 +13,9 @@
 //! | `log` | chains, appends and syncs lines |
 //! | `files` | rotation and recovery |
 //! | `pages` | reads |
+//!
+//! An audit entry is synced before each admin request, which is rejected if that fails, and another before its response.
+//! Repeated rejections are coalesced so that they cannot fill the disk.
 
 mod coalesce;
 mod deletion;

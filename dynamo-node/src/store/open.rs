@@ -1,4 +1,7 @@
 //! Opens a store: locks the directory, runs recovery and starts the threads.
+//!
+//! - Startup flushes what it has replayed from the journal. It skips that for a short journal with few deletions if the new
+//!   table would start a compaction, which rewrites the first two levels however small the table is.
 
 use std::io;
 use std::path::Path;

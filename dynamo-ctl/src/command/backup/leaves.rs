@@ -1,4 +1,12 @@
 //! The Merkle leaves of one slice: which state of each the saved keys correspond to, and which have changed since.
+//!
+//! - A leaf has a digest if all members that a scan would read agree on it.
+//! - A backup records a digest only if it was the same before and after reading.
+//! - If a member was missing, a leaf's digest is valid for one purge epoch. The backup may hold a key that only that member
+//!   had. Once the key is deleted and purged, the digest would match again and hide the deletion.
+//!
+//! To find deleted keys, a backup unpacks its earlier layers. The ring is divided into 64 parts, each with its own layers.
+//! A part is read in full once it has 32 layers, its changes outweigh its first layer, or half of its leaves differ.
 
 use std::collections::BTreeSet;
 use std::iter::repeat_n;

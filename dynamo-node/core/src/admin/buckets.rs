@@ -5,6 +5,11 @@
 //! expiry (rule P5).
 //!
 //! R+W<=N is allowed. Warning about it is left to the caller.
+//!
+//! A last-writer-wins bucket becomes linearizable by a metadata change alone. All members must be up, and `dynamo-ctl`
+//! checks that there are no hints, so every acknowledged write is on a majority. Each later replacement raises `lww_floor`
+//! to the current time, so a delayed plain write cannot become its sibling. Its coordinators still take partitions over as
+//! in P19, which waits for members that have yet to learn of the conversion.
 
 use dynamo_types::error::Failure;
 use dynamo_types::id::{BucketId, Name};

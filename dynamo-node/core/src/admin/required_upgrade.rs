@@ -1,6 +1,13 @@
 //! Raises metadata that is older than [`Protocol::OLDEST_LIVE`], under which this release does not serve (rule P12).
 //!
 //! Its hash is agreed by consensus, so no node can migrate it alone. Unlike `upgrade finish`, this needs only a majority.
+//!
+//! - Once a majority of the voters is in that state, they propose protocol 7 in turn. Nodes of release 0.7 vote on it, but
+//!   do not count towards that majority, because their operator may still want to downgrade them.
+//! - A node proposes it only after the check for returning nodes, and not on an unconfirmed override. Lost nodes could
+//!   otherwise fork the metadata.
+//! - The node accepts only `upgrade finish`, plans, and the command that repeats a blocking change.
+//! - It ignores the probes of 0.7 nodes, so that their requests do not wait for it.
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::Protocol;

@@ -1,6 +1,10 @@
 //! Confirms that this node's cluster metadata is current, before a client is told that a bucket or a token does not exist.
 //!
 //! A majority of the voters has accepted every decided version. So no newer one exists if half of them have neither learnt nor accepted one.
+//!
+//! - Before reporting that a bucket or access token does not exist, a node has half of the voters confirm that they have
+//!   neither learnt nor accepted a newer version. Otherwise the error is retryable. For 10 s after a start, the gateway
+//!   also requires this to accept credentials. It then trusts its stored metadata, so that an isolated node stays writable.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,13 @@
 //! Detects a forwarded request that the network delivers twice. The second copy could write after the first was refused.
+//!
+//! - The age of an id is counted in replaced writes, not in time, because clocks jump. If later writes leave no ids (see
+//!   below), an id is dropped after 128 replacements.
+//! - An id has up to 128 bits; the client and gateway use 77, since every put replicates the list.
+//! - A blind write becomes a sibling of all versions. If all are tombstones it replaces them, so that recreating a key is
+//!   no conflict. This shortcut is off once the key was written under last-writer-wins: two coordinators could hold
+//!   different tombstones, and give duplicates of one write different stamps.
+//! - A failed item of a batch is retried alone under its id. If any attempt may have taken effect, a failure has an unknown
+//!   outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
 

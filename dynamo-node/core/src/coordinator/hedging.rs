@@ -3,6 +3,12 @@
 //!
 //! For one millisecond in sixteen, gets query every replica. That updates the ranking and gives the others
 //! read repair.
+//!
+//! Above `lean_from_gets_per_second` (200), a shard queries only the nearest and fastest R-1 other owners, and at least
+//! one. Such an owner skips its disk read if its Merkle leaf equals the coordinator's. The shard queries the remaining
+//! owners if a response differs, does not count or takes longer than `hedge_after_ms`. While all nodes are slow, it waits
+//! up to five times as long. A sample of gets still queries all owners, to rank and repair them. So do traces, repairs and
+//! gets with an owner down.
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,13 @@
 //!
 //! The client must confirm that it sent the put once and got the response, and this node must have
 //! coordinated it without forwarding. If either is unknown the id is kept, which is always safe.
+//!
+//! A write that cannot have a duplicate leaves no id. The node that replaces it omits the id only if all of these hold:
+//!
+//! 1. This node also coordinated that write, and received it directly from the client.
+//! 2. The client has since confirmed that it sent the write once and got the response.
+//! 3. The vector clock can keep the write out by itself: the replacing context covers its dot, and the clock has at most a
+//!    quarter of the entries that trigger truncation (P6).
 
 use dynamo_types::id::RequestId;
 

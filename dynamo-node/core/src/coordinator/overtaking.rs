@@ -2,6 +2,20 @@
 //!
 //! The record's timestamps show the later writes of all coordinators (`record::overtaking`). Those that this shard has
 //! coordinated itself are known better: by kind, and without clocks.
+//!
+//! | Overtaken write | Result |
+//! |---|---|
+//! | A blind put, after a blind put that the same node coordinated | It succeeds without a write, as if it had run just before that put. |
+//! | A put in a bucket with siblings | It becomes a sibling, even of a tombstone. |
+//! | An increment | It is applied, unless the key was reset later. That of a field also fails if any field was set later. |
+//! | Another addition | It is applied if one node has coordinated the key throughout, and has seen no later reset, removal or write of the same field. |
+//! | An increment or addition that also replaces the TTL | It fails if the TTL was set later. |
+//! | A script or transaction that has only lost to others | It reads again as usual. It counts as late only if a step failed, or its gateway was cut off, paused or avoided for being slow. |
+//! | Any other | It changes nothing, gets no second round, and fails. |
+//!
+//! The timestamps come from different nodes' clocks. Where these differ by over 0.1 s, the excess adds to the promised half
+//! second. An update ignores a timestamp that is over a minute ahead only if its coordinator has held the key throughout,
+//! and has seen no later write.
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::client::{Put, Written};

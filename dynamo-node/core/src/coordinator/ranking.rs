@@ -3,6 +3,24 @@
 //! Replicas report a higher stamp with their acknowledgement. It may belong to a write that was acknowledged before this one began, so the
 //! write is repeated above the highest stamp of its quorum. Whatever outranks that second round is concurrent, so there is no third,
 //! unless the key's turn has passed to other writes in between (rule P19).
+//!
+//! - A TTL change is stamped one step above the version that it read, and a write at least 2^20 steps above. So if both
+//!   start from the same version, the write wins.
+//! - A version from a backup keeps its original time, or gets that of 15 s ago if that is earlier. So it loses to writes
+//!   that race with the restore.
+//! - A write that a reader has already replaced gets no second round, which would bring it back. TTL changes and restored
+//!   versions get none because they are meant to lose.
+//! - A write stamped over 5 s ago gets a second round at the current time. It could otherwise lose to a tombstone that its
+//!   quorum has purged and another owner still holds. Newer writes are safe, because a tombstone stays until it is 5 s old
+//!   on every owner's clock.
+//!
+//! The coordinator runs the round for them if the request is under 200 ms old; an older one may be a duplicate. It also
+//! clamps their time to within `skew_max_ms` of its own. If it holds a stamp that is over three times `skew_max_ms` ahead,
+//! it stamps their write above that, so that a wrong clock cannot block them.
+//!
+//! Reads that overlap a two-round write can see it twice. With R+W<=N, a TTL change is a read and a put. If it reads a
+//! write's first round, that write stays ordered by its clock, and can lose to an earlier one. A restored version loses to
+//! a newer tombstone that only an unconsulted owner still holds.
 
 use dynamo_types::error::Failure;
 use dynamo_types::map::ConflictPolicy;

@@ -3,6 +3,10 @@
 //! A message may be dropped, or ignored by a node that has no cluster metadata yet. It may also just be queued
 //! on a slow link, where a copy would add to the congestion. Links deliver in order, so a write counts as queued
 //! while its link has a backlog, or the node is still acknowledging earlier ones.
+//!
+//! A put is not resent over a link with a backlog, or to a node that is still acknowledging earlier writes, because copies
+//! would add to the congestion. A put to a key with large siblings replicates those too, so it waits longer for responsive
+//! owners before it turns to fallbacks.
 
 use std::collections::BTreeMap;
 

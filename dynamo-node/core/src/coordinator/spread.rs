@@ -1,5 +1,12 @@
 //! Tracks a write's targets, acknowledgements and quorum, over two replica lists while the partition moves
 //! (rule P14).
+//!
+//! - A fallback creates a version only if it sees no live owner. The first three fallbacks are tried in order, since one
+//!   may be full or may not know the purge epoch yet (P9).
+//! - If the link to an owner is full, the coordinator stores a mark for it too, provided that the other owners make W.
+//!   Otherwise it refuses the write.
+//! - While a partition moves, a node that is on only one of its lists can be a fallback for the other. A member without
+//!   partitions, such as a new joiner, is a fallback only if the quorum needs it.
 
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;

@@ -3,6 +3,10 @@
 //! By Little's law, a link holds as much as completes in one round-trip time. A window that is larger than the
 //! local one by just that amount keeps a distant link busy, and queues no more ahead of requests than the
 //! local one does, except briefly while it opens. On a link without distance it adds nothing.
+//!
+//! A transfer's window grows by the amount that completed in the last round trip. That fills the link, without building a
+//! queue that requests would wait behind. Hints, streamed pages and partitions under comparison each have a limit, which
+//! bounds the memory. Records come from a near owner if one has them.
 
 use std::collections::BTreeMap;
 

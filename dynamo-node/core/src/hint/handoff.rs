@@ -3,6 +3,13 @@
 //! If the target no longer owns the key, or this node is leaving and cannot wait, the record goes to all
 //! current owners and needs W durable acknowledgements (rule P8). A leaving member needs one for every
 //! owner, and uses fallbacks for unreachable owners, as a put does.
+//!
+//! - A handoff to another site starts with a few hints in flight, and sends more while acknowledgements are prompt. Small
+//!   hints skip that, unless the cluster has local quorums.
+//! - Unconfirmed pages are resent with a doubling timeout, so that large records eventually cross a slow link. A change of
+//!   their placement resends them at once.
+//! - A leaving member deletes a hint only when every owner, or a fallback for it, has synced the record. So a leave reduces
+//!   the copies of no write. It would have to wait for a down owner anyway, to hand over its old copies.
 
 use std::collections::{BTreeMap, BTreeSet};
 

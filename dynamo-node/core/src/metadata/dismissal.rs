@@ -1,4 +1,14 @@
 //! Remembers the joiners that were dismissed while they were down, in `dropping` of their ended operation (rule P14).
+//!
+//! - A cancelled joiner first hands its hints to W owners or fallbacks. If there are too few, it stays a member without
+//!   partitions, so that the operation ends and the lost node can be removed.
+//! - A cancellation may dismiss a joiner that is unreachable, so no write may depend on that node alone. A write that
+//!   involves a joiner needs at least the minimum W, and a joiner never creates versions as a fallback. If W nodes of its
+//!   site are down, the cancellation waits for the joiner, unless all of those are joiners.
+//! - The ended operation remembers a dismissed joiner. When that node returns and all members are up, the cancellation runs
+//!   its last step again, so that the joiner delivers its copies (`admin/readmission`). That happens at once if a member
+//!   has been declared lost or has lost data since. Otherwise an operator has a minute to join the node again, which has
+//!   the same effect.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,10 @@
 //! How a metadata version relates to those of other lineages (rule P12).
+//!
+//! - A node returns to the old lineage if so many voters have continued it that its override can never be confirmed. It
+//!   then catches up as after data loss, since it may have stopped waiting for the lost members.
+//! - An eviction notice names a version of its receiver's lineage. A lost node that has decided later ones is not evicted,
+//!   but *suspended*: it serves nothing while such notices keep arriving. Nodes keep contacting the members that an
+//!   override removed, since those may have removed them too.
 
 use super::{ClusterState, VersionId};
 

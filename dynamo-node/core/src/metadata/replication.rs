@@ -2,6 +2,16 @@
 //!
 //! [`ClusterState::quorum`] changes only when every partition has a list of the new length. Until then, and after a
 //! cancellation that could not move all partitions back, lists of different lengths have different quorums.
+//!
+//! - A partition starts only once its joiners have stored a version, or are down. They ignore writes until then, and the
+//!   longer list's W may need them.
+//! - Catch-up (P7) starts again when a partition's N changes, since a peer that the node repaired from may not have been
+//!   complete yet.
+//! - A request's own R or W refers to the cluster's N. It is capped for a shorter list. For a longer one, a majority or all
+//!   of N become a majority or all of that list.
+//! - Cancelling moves a partition back only if all its former owners and a fence of its present ones are up. So mixed
+//!   lengths are a valid resting state, and bucket settings must suit each of them.
+//! - A list that is short for lack of members keeps the cluster's R and W.
 
 use std::collections::{BTreeMap, BTreeSet};
 

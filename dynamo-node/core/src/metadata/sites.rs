@@ -2,6 +2,16 @@
 //!
 //! Each zone is a site. A replica list has N owners from every site, grouped in the order of the zones' names. Without
 //! local quorums, the whole cluster is one site.
+//!
+//! - A round is refused, or ends, as soon as another site lacks a responsive majority. It would otherwise hold the key's
+//!   turn against plain writes.
+//! - A site that is missing from any current or planned list refuses its clients' data requests. Every plan keeps one
+//!   complete site, if one survives.
+//! - Cancelling the addition of a site removes it from every list, even if it is unreachable, so its nodes never vote.
+//! - A coordinator can crash before it stores a hint. Anti-entropy then delivers the write, so hints do not bound what a
+//!   lost site takes with it.
+//! - The receiver of a handoff between sites postpones scheduled anti-entropy with other sites, which would send the same
+//!   records.
 
 use dynamo_types::id::{BucketId, Name, NodeId};
 

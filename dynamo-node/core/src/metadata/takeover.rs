@@ -1,4 +1,11 @@
 //! A plan that declares members lost supersedes the running operation, in one metadata version (rule P14).
+//!
+//! - Each partition starts from the list that serves its reads. The commit is refused until every handover has its fence
+//!   among the survivors, who could otherwise still read from the old list.
+//! - Fences and sources need at most all surviving owners. That is safe because members ignore a lost node, and evict it if
+//!   it returns. For the same reason, the operation cannot be cancelled.
+//! - Every survivor offers its old and partial copies to the owners before it deletes them, since they may be the last
+//!   ones.
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::cluster::Phase;

@@ -1,4 +1,11 @@
 //! Chooses the value that a proposer asks the voters to accept, from the values that their promises report (rule P12).
+//!
+//! - Nodes before release 0.7 do not finish abandoned rounds, so a value that they proposed can be weeks old. Their ballots
+//!   have rounds below 2^32. Such a value is discarded if a majority cannot have accepted it. Otherwise, if it cannot be
+//!   undone, it blocks all changes until a command repeats it.
+//! - Only an override completes an accepted override. An ordinary round discards it.
+//! - Without a quorum, an override completes no ordinary value, because the majority may have chosen another. Its acceptors
+//!   keep such a value in case the override fails.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

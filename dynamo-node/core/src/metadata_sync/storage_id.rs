@@ -14,6 +14,11 @@
 //! A proposer also proceeds when every voter has responded. Otherwise a cluster whose majority lost its votes
 //! could never decide anything again. If a whole majority has lost them, the proposer must also hear from every
 //! joiner. An earlier decision is then missed only if no member has it any more.
+//!
+//! - A voter whose store was wiped, truncated or restored could vote twice. It draws a new storage id, and its votes count
+//!   only after a version records that id. To avoid deadlock, a proposal also proceeds if every voter has responded. If a
+//!   majority has lost its votes, a joiner may be the only node with the newest version. The proposer must then also reach
+//!   every joiner and find none of them ahead, or else it needs an override.
 
 use dynamo_types::id::NodeId;
 

@@ -1,6 +1,10 @@
 //! Cluster time: the median of the members' wall clocks, so that one wrong clock neither hides values nor misdates writes (rule P5).
 //!
 //! Peers' clocks are kept as offsets from this node's monotonic clock. They stay valid when its wall clock jumps, and during a partition.
+//!
+//! After a start, a node holds requests for up to three seconds, until a peer's clock agrees with its own or two outvote
+//! it. If its only peer disagrees, it takes that peer's cluster time, provided that the peer has made such a comparison. A
+//! node without peers serves by its own clock, but erases nothing as expired until it has compared.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,10 @@
 //! Moves the clients of a node that is about to leave to other nodes, before it is released (rule P14).
+//!
+//! - Once a leaving node or a cancelled joiner holds no more partitions, it drains, closes its client connections, refuses
+//!   new requests, and finishes the puts and consensus rounds that it coordinates. Only then is it released.
+//! - Nodes that have left neither vote nor gossip. So a leaving node remains until the last version is confirmed (P12),
+//!   even if it decided that version itself. Soon after leaving, a node stops responding to peers, so that one that missed
+//!   the last version finds it down.
 
 use crate::config::Config;
 use crate::interface::effect::Departure;

@@ -1,4 +1,10 @@
 //! Decides whether a member serves clients: not while it may have been declared lost without knowing it (rule P12).
+//!
+//! After a start, or a pause of 5 s, a node holds its clients' requests until its peers show no newer metadata. It must
+//! hear from all members, or from half of the other voters, one of which already serves requests. Half alone would not do:
+//! after an override, the lost nodes are a majority, and could confirm each other's outdated metadata. It waits at most 3
+//! s, and refuses a request that has waited for half its timeout. Meanwhile, and while it is suspended, it sends its
+//! metadata to no joiner.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,10 @@
 //! The writes that other sites hold for this node's site as hints (rule P21).
+//!
+//! - It waits until each remote member has completed one pass over its hints for each node of the site, or three passes
+//!   have failed. A hint that arrives behind a pass's cursor does not prolong that pass.
+//! - A pass counts only once the writes that were in flight at the restart have become hints. A write whose coordinator
+//!   crashed before storing its hint is not awaited.
+//! - It stops waiting for a member that is down, but resumes if that member returns within a minute.
 
 use std::collections::BTreeMap;
 

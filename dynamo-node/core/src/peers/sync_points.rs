@@ -2,6 +2,14 @@
 //!
 //! A write has W copies, each on an owner or in a hint for one. So it reaches this node if the members first report
 //! that they hold no hints, and this node then repairs from the other owners.
+//!
+//! A survey may leave out fewer than W nodes, so that one dead node does not stop the proof. That needs an earlier sync
+//! point under the same ring, storage ids and W, because writes may otherwise have fewer copies. A node sends its sync
+//! point to all members, stores it once per repair interval, and drops it when it loses data.
+//!
+//! No survey is taken during a ring change, so a long one widens the period. Under cluster protocol 7, sync points are
+//! neither shared nor stored, and a commit leaves no finding. A request with a lower W than any bucket's can be lost
+//! outside the period.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

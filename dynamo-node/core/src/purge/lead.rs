@@ -9,6 +9,14 @@
 //! Records read before step 3 are rejected after it, and those read later are at least as new as the agreed
 //! ones. A store restored from before step 3 is two epochs behind before anything is purged. Aborting is safe
 //! at any step.
+//!
+//! - Rounds slow down while a link is congested or many records are rejected, because each round invalidates the epoch of
+//!   the records that are still queued.
+//! - A purged tombstone may return from a slower owner. The next round removes it.
+//! - A put rejected for its epoch is resent only if the local record still covers the write. After a quarantine, its
+//!   outcome is unknown.
+//! - Expired siblings of live values are purged the same way. Their dots stay in the clock so that they cannot return.
+//!   Under last-writer-wins they are kept, since the clock would not exclude them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,13 @@
 //! The stateless participant in tombstone collection: advances its epoch, reports its records and purges on
 //! request.
+//!
+//! - A member with no data in a partition adopts any epoch. It asks an owner before storing hints, which would otherwise
+//!   look restored. While no owner is up, it asks a member that has lost no data.
+//! - If all owners were lost or wiped, their successors ask another member for the epoch. A transfer without a source waits
+//!   for that.
+//! - With N=1, an owner that finds itself behind in its own round adopts the epoch. It is already serving its records, and
+//!   no other replica has the deletions that they may lack. All members must have its metadata version, since N could have
+//!   been raised.
 
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;

@@ -1,4 +1,16 @@
 //! Applies a record's [`Pins`](crate::version::pins::Pins) to its siblings, and releases them (rule P3).
+//!
+//! - A record gets a pin only with its write, so a pin without a sibling means that the write was replaced. Merging then
+//!   drops its duplicates.
+//! - If the unmarked attempt succeeds after a marked one was sent, the sender sends a marked one again before it reports
+//!   success.
+//! - A context carries up to 64 pins, those of its siblings first.
+//! - Pins are written only under cluster protocol 8. Last-writer-wins needs none, since duplicates share a stamp.
+//!
+//! Pins are released by the rounds of P9, after the same grace period as tombstones. A busy key never stays unchanged, so
+//! the owners agree only on its oldest pins and their writes' dots. Each pin has the purge epoch of its creation, and a
+//! release raises a floor on those epochs, so that a slower owner cannot bring it back. Only pins of past epochs are
+//! released, because the current one can gain more.
 
 use dynamo_types::id::RequestId;
 use dynamo_types::wire::protocol::with_plain;

@@ -1,4 +1,13 @@
 //! The changes that an update makes to the siblings of a record (rule P17).
+//!
+//! - Decided versions share one actor, which P6 never removes. Its counter is at least the purge epoch times 2^32, so no
+//!   ETag repeats.
+//! - A ballot starts with the purge epoch, and a round rejected for its epoch prepares again. The leader of a purge
+//!   completes pending proposals first.
+//! - Under last-writer-wins, a changed value is dated 400 ms back, and ranks at least just above the old one. It therefore
+//!   loses to a concurrent plain put or delete, but not to an earlier one (P22). A new TTL keeps the old timestamp.
+//! - Expiry goes by the majority's earliest clock, and a TTL starts at the latest. A round removes the expired values that
+//!   it finds, so a slower clock cannot revive them.
 
 use dynamo_types::map::ConflictPolicy;
 

@@ -2,6 +2,16 @@
 //! quarantine (`quarantine_drop`). It also repairs corrupt rows that other modules find, by issuing a get.
 //!
 //! Tasks are not persisted. A restart cancels them, and triggers anti-entropy anyway.
+//!
+//! - Pending puts that the node coordinates on the row end with an unknown outcome, since the replacement may lack them.
+//! - A corrupt hint blocks no others. It needs one more owner, because its recipient may be among those read. It is dropped
+//!   unread only if an administrator accepts the loss.
+//! - A transfer (P14) that meets a corrupt row on the new owner waits for its repair, because a read error can be
+//!   transient.
+//! - A mark for a corrupt row is dropped, since it is not a replica.
+//! - If every other owner is lost or has no record, the row is deleted, since it would block writes and transfers forever.
+//!   Unless N-W+1 intact owners show that it held no acknowledged write, that happens only when the partition moves,
+//!   because a read error can be transient. The node then logs the key and raises `data-loss`.
 
 mod manual;
 mod quarantine_drop;

@@ -3,6 +3,12 @@
 //!
 //! Nothing is persisted. After a crash on either side, the work is derived from the cluster metadata and the
 //! store's contents.
+//!
+//! - A repair ends with a sync barrier, because rows that arrived another way may be unsynced. If the source has an
+//!   unreadable record, the transfer waits for its repair.
+//! - A transfer's timeout doubles while its source does not respond in time. Retries would otherwise keep a slow source
+//!   overloaded.
+//! - A node whose store refuses a transfer's records requests no more until it has space, and reports a stall.
 
 mod fill;
 mod old_copy;

@@ -1,5 +1,11 @@
 //! Cleans up a partition that has moved away (rule P14). All current owners first run anti-entropy against
 //! this copy, since it may hold a write that no other old owner received.
+//!
+//! - The verification of an old copy starts with a sync barrier, or a queued write could land after it and be deleted. It
+//!   does not wait for the former owner to rebuild its other partitions, which may need a node that is down.
+//! - An owner without space lists the records of an old copy that it lacks, and the former owner keeps those as hints for
+//!   it. The copy is then deleted, so a join frees space even if every member is full. A leaving node passes such hints to
+//!   a fallback (P8).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,32 @@
 //!
 //! Causality is derived from what each writer had seen, transitively, and never from the cluster's clocks.
 //! `run` checks that the disks converge.
+//!
+//! | Check | Property |
+//! |---|---|
+//! | Client history | No lost, resurrected or dropped write; sessions read their own writes. A value may expire early only if the clocks of all its owners had passed its deadline when it was purged. |
+//! | Ancestors | The ancestor that a read gives for two siblings is the newest write that both clients had seen. |
+//! | Redis commands | Non-overlapping commands with strict quorums and skewed clocks match a sequential model, unless a disk loses data. |
+//! | One order | In races, the replies to all writes of a key, and its value and TTL afterwards, match a serial order that respects real time. A write with an unknown outcome, or without a majority of the owners, is optional in it. |
+//! | Late writes | No write undoes an acknowledged one that began over 500 ms after it. |
+//! | Failover | In races, no request through a healthy node fails. Beside an outage, an update may be overtaken, or have an unknown outcome within 1.1 s. If the node still responds to some peer, that may take twice as long. |
+//! | Conditional writes | Each key is linearizable, including false conditions, unknown outcomes and expiry. In ordinary buckets, plain and conditional requests see each other's acknowledged writes. |
+//! | Consensus | Decided proposals form a chain, no undecided value is visible, versions never repeat, and deleted keys leave no rows. |
+//! | Concurrent typed updates | An acknowledged addition counts once, an unknown one at most once, a refused one never. It stays until a removal that saw it, a reset or an expiry. Nothing that those saw returns. |
+//! | Exact typed updates | Non-overlapping requests with majority quorums, and all requests in a linearizable bucket, match a reference model. |
+//! | Typed records | Merging is a join, and a store does nothing else when it merges. Restoring twice equals restoring once. |
+//! | Listings | They reflect every write and deletion that a quorum of owners acknowledged beforehand. |
+//! | Convergence | After healing, replicas are equal and all background work ends. |
+//! | Availability | Every key can be read, written, updated and incremented with one member gone and another restarted. |
+//! | Changes of N | A read at its list's R sees every write acknowledged at each list's W. Every owner on a resized list is complete before it serves. |
+//! | Zones | With one zone cut off, the others serve reads, writes and updates if they hold every quorum. |
+//! | Recovery | In a burst, writes reach 80% of the link's capacity, the rest are refused at once, and small requests are not delayed. Service is normal 10 s after it, and 5 s after a disk becomes slow. |
+//! | Lasting faults | Plain writes succeed while members are gone, if W nodes are left. |
+//! | Lost nodes | The advice leads to a healthy cluster, which has every acknowledged write that a survivor held. |
+//! | Metadata changes | An undecided change is decided or discarded within 10 s of healing, and its node logs the outcome. Only lost members diverge, and they are then suspended instead of evicted. |
+//! | Renewal | A key lives until its last renewed deadline. This holds across sites too. |
+//! | Invariants | The core reports no violation of its own invariants. |
+//! | Status | Reported liveness, addresses and stalls are true. |
 
 pub mod catch_up;
 mod checker;

@@ -1,4 +1,21 @@
 //! Derives a run's cluster, clients and fault classes from its seed.
+//!
+//! - With `--races`, messages are only delayed and reordered, and clocks are up to 20 s off. Clients race all kinds of
+//!   writes on a few last-writer-wins keys, while nodes are drained, restarted, added and decommissioned.
+//! - With `--failover`, those clients race while one node at a time is paused, cut off, slow or killed, for 20 ms to 6.5 s.
+//!   They also use that node, time out and move to another, while its gateway keeps retrying their request. Keys are in
+//!   every kind of bucket, and clocks agree within 50 ms.
+//! - With `--overload`, clients use 60% of a link's capacity. A burst, a slow disk or a hung disk is then added for 12 s.
+//!   In other runs, large writes arrive together, and each must succeed or be refused.
+//! - With `--gray`, one node is impaired. Clients of the others must see no error and no request of over a second. Over a
+//!   batch, 99.9% must take at most 300 ms. In the first 5 s of the fault, an update may take 2.2 s, be overtaken or have
+//!   an unknown outcome. Beside a slow disk, it may then wait until its deadline. No write may start after its deadline,
+//!   and the healed node must coordinate again without flapping.
+//!
+//! With `--disaster`, members or whole sites are destroyed, usually during a ring change. The simulated operator knows only
+//! which machines are gone, and follows the advice that `op show` prints. Disks may be full and handoff slow beforehand.
+//! Every lost write must lie in the period that the commit reports, and the summary says how many other writes that period
+//! included.
 
 mod faulty;
 mod gray;

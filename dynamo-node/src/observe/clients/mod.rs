@@ -16,6 +16,10 @@
 //!
 //! A request locks only its own connection's tally. Tallies move to the ledger once a second, before a report,
 //! and when their connection closes. The lock order is connections, tally, ledger.
+//!
+//! To keep accounting cheap, a request updates only its connection's counters, which move to bounded tables once a second.
+//! Replicas report their disk time in each response. Work is estimated from each response with fixed weights, and only Lua
+//! is timed.
 
 mod command;
 mod counts;

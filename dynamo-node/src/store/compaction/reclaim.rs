@@ -3,6 +3,13 @@
 //! Leveled compaction is driven by writes, so an idle node would keep deleted data forever. This thread
 //! compacts while the tables hold many tombstones or dead bytes, for at most a quarter of the time. The counts come from
 //! the tables, so no state has to survive a restart.
+//!
+//! - Deleted rows are compacted away once the engine's tombstones are a noticeable share of the records. The threshold is
+//!   higher while deletions continue, because the work would soon be repeated. Deletions have ended after several passes of
+//!   tombstone collection without any, or after the last sweep of a ring change. A nearly full disk does not wait for that.
+//!   An idle node also compacts if dead values take a noticeable share of its tables. Fewer deleted values stay in the
+//!   files until later writes cause a compaction.
+//! - Hint tables are compacted when hinted handoff completes, and a small index when many of its rows are tombstones.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

@@ -3,6 +3,12 @@
 //! A compaction that fails in one of fjall's workers, on corruption or a full disk, poisons the engine. These
 //! threads run the same strategy with a lower threshold, so that the workers find nothing to do. They verify
 //! the input and claim disk space first, and retry after a failure.
+//!
+//! - Level 0 is compacted once it has a few tables. Each such compaction rewrites level 1, so objects wait for more tables
+//!   while those are small beside the other levels. Tables and levels are larger in a very large store. `engine/strategy`
+//!   has the sizes.
+//! - The engine's time to choose a compaction grows at least quadratically with the number of tables in a level, and its
+//!   strategy cannot be replaced. The store caches the choice until the tables change.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};

@@ -4,6 +4,13 @@
 //! `discard`. The engine unlinks files itself, but their blocks stay while a descriptor is open. So we open them
 //! beforehand, and truncate them in steps once nothing else can read them. If the process or the machine stops, the
 //! kernel frees the rest.
+//!
+//! - A file is truncated only when it has no name left, its deletion is synced, and nothing else has it open. So it stays
+//!   whole for a snapshot made of hard links, and for a program such as `tar` that is reading it.
+//! - The store asks the kernel for a write lease, which only a file's sole user gets. A file that another program has open
+//!   is freed when that program closes it. Leases are trusted on ext4, XFS, btrfs, F2FS and tmpfs. Elsewhere, as on
+//!   overlayfs, files are freed at once.
+//! - Tables that fjall's own workers compact, when the store's threads have fallen behind, are freed at once.
 
 use std::collections::VecDeque;
 use std::fs::File;

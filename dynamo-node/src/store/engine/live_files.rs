@@ -1,6 +1,13 @@
 //! Detects that files of the open database were removed, renamed or replaced.
 //!
 //! Writes and syncs of an unlinked file succeed, so only a lookup by path shows whether a restart would find them.
+//!
+//! A read-only node cannot store cluster metadata either. After the next change it serves only as a replica for tools and
+//! Rust clients, and fails the Redis health check. Its gateways keep the old buckets and tokens until the restart.
+//!
+//! A deleted table is readable only through an open descriptor. The node keeps tables open with a quarter of its open file
+//! limit, or with up to half of it to reach 900. The packaged limit is enough for 1 TiB. In a larger store, reads of the
+//! remaining tables fail over to other replicas.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,6 +1,14 @@
 //! The state of the key index: how much of it is complete, and a cache of sorted segments.
 //!
 //! Entries are written in the batch of their objects. Whatever changes objects in another way must commit [`invalidation`] first.
+//!
+//! - An entry is written in the batch of its object, and only if it changes. Overwriting a plain value without a TTL leaves
+//!   it alone.
+//! - Export and backup look up the records of the selected keys. If those are a large share of all keys, they read the
+//!   objects in order.
+//! - If the index is missing, or it or the objects are corrupt, a thread builds it, with pauses that leave the disk to
+//!   requests. It resumes after a restart. Listings read the objects of the segments that it has not reached.
+//! - A listing reads and sorts a whole segment at once. A segment has a thousand keys for each million in the bucket.
 
 use std::collections::VecDeque;
 use std::ops::Range;

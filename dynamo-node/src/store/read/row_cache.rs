@@ -1,6 +1,10 @@
 //! The row cache: decoded objects, between the overlay and the engine.
 //!
 //! Reads fill it and writes update it. A row found corrupt on disk is evicted, so that it gets repaired.
+//!
+//! Lookups in a shard or on either pool fill the row cache, unless the key is written meanwhile. So hinted handoff loads an
+//! object once, both to send it and to delete its hint. The block cache keeps indexes and filters in preference to values
+//! that were read from the disk only once.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -2,6 +2,11 @@
 //!
 //! The node serves what it can verify, reports what it has lost, and fetches that from other replicas. It
 //! exits only when an operator has to act. A loss is recorded before any file is changed.
+//!
+//! Corrupt records, blocks and files count towards the `damaged-records` finding and `dynamo_damaged_records_total` until
+//! the node restarts. The ready line in the log has the count from startup, and `recovery=Fresh`, `Intact`, `Repaired` (no
+//! object was lost) or `LostData`. Startup verifies the hints, the parts of the index that it loads, and the input of the
+//! first compaction. It does not read every block of objects, of the key index or of the garbage index.
 
 pub(super) mod corruption_log;
 pub(super) mod data_loss;

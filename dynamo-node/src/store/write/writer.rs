@@ -6,6 +6,9 @@
 //!
 //! A failed commit is never retried, since the journal's state is then unknown. The process must restart and
 //! recover.
+//!
+//! A sync costs as much as several writes. So under load the writer waits briefly for more writes before the next one. It
+//! never waits longer than a sync takes, and a lone write does not wait.
 
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,6 +1,13 @@
 //! Says which acknowledged writes may be lost if some members are given up (rule P24).
 //!
 //! Plans, `--force`, the advice after a failure and `health --if-lost` all ask [`loss_risk`].
+//!
+//! - A partition's period begins at the newest sync point of a survivor. Without one, it covers the whole history.
+//! - It ends when the lost nodes stop. The survivors know only their last response, because nodes that are cut off still
+//!   accept writes.
+//! - A dismissed joiner counts among the W nodes until it has delivered its copies, or the survivors have sync points under
+//!   the present ring.
+//! - The commit stores the periods in the cluster metadata, where they stay until an administrator acknowledges them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

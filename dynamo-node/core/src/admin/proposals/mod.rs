@@ -4,6 +4,10 @@
 //! They come from administrators and from the node itself. A proposal that loses is drafted again
 //! on the winning version, which may make it redundant or invalid. So one of two conflicting administrators
 //! gets an error (rule P12).
+//!
+//! - If a proposal loses, its command is evaluated again on the winning version, so that its administrator learns of any
+//!   conflict. Settings change by compare-and-set.
+//! - A command is pursued for 8 s from its arrival, including its time in the queue.
 
 mod outcomes;
 mod request;

@@ -1,6 +1,10 @@
 //! Streaming: the peer sends the records of whole spans in sorted pages, one round trip each (rule P15).
 //!
 //! A request names the rows that are here already. So a span need not be empty, and no record travels twice.
+//!
+//! Streamed records are merged (P2) under their page's purge epoch (P9). A page names the corrupt rows that it omits, which
+//! count as gaps. After streaming from one owner, a node still repairs from the others as P7 and P14 require. With a far
+//! peer, partitions are compared in parallel exchanges, each from its own root.
 
 use super::{Exchange, ExchangeState};
 use crate::context::Context;

@@ -4,6 +4,11 @@
 //! a time with a pause after each, and work that restores redundancy goes first.
 //!
 //! Only reads wait here: a delayed write might meet a ring that has changed.
+//!
+//! The background share rises steadily while requests meet the pacing target, and halves when they miss it. Watches and
+//! scans are not sampled. A lower share means shorter pages with pauses, but never stops tombstone collection. A read that
+//! fails because a replica is behind briefly lifts the throttle. A transfer limit allows bursts of two seconds' traffic,
+//! and is divided equally among the nodes that deliver hints.
 
 mod controller;
 mod latencies;

@@ -2,6 +2,11 @@
 //!
 //! One replica, the *source*, supplies the value, and far ones send only its hash. A digest counts once the get has a record with
 //! that hash. If the source has another record, fails or is late, the value is fetched from a replica that sent the digest.
+//!
+//! If the coordinator of a hedged read had to load the record from disk, it also sends the record's Merkle leaf. A replica
+//! with an equal leaf holds the same records under it (P15), so it answers without reading its disk. Neither side uses a
+//! leaf while it holds hints, because no leaf covers those. Unlike all other reads, this one cannot notice that the
+//! replica's copy is corrupt.
 
 use dynamo_types::id::NodeId;
 

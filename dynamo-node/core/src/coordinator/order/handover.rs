@@ -1,4 +1,14 @@
 //! Drives the takeovers of a shard's partitions, and tells the queues which writes may start.
+//!
+//! A new coordinator waits for its predecessors only to spare them an unknown outcome. Of two that wait for each other, the
+//! lower epoch goes first, and serves the requests that had queued before the other asked. A coordinator with old requests
+//! therefore waits briefly to be asked, once its replica has promised a higher epoch. Puts stop waiting once a predecessor
+//! is silent or lagging. Updates wait until it is unresponsive, or has lagged for a second. A node that has been on time
+//! again for half a second is waited for, whatever its verdict. After any restart, both wait until the predecessor has had
+//! the time to connect.
+//!
+//! During a ring change, an owner that stays coordinates, because a former owner needs every vote to finish a consensus
+//! round. The first partition moves after a short delay for the same reason.
 
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;

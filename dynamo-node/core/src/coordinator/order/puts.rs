@@ -1,4 +1,12 @@
 //! Gives a put its key's turn, and keeps it from its first round to the end of its second.
+//!
+//! - If the coordinator holds typed entries that outrank a put's first round, that round changes nothing, since its sender
+//!   may never send the second.
+//!
+//! A put outranks an undecided proposal that its quorum holds (P5), since that may still be decided. A fenced put is
+//! retried under its id. A fenced update goes to the next coordinator if it was still reading. Keys that the new
+//! coordinator has not used stay open to the former one for two seconds, so a takeover after a brief stall seldom leaves an
+//! unknown outcome.
 
 use dynamo_types::id::{NodeId, RequestId};
 use dynamo_types::wire::rpc::{Request, Stamping};

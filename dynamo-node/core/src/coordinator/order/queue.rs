@@ -1,4 +1,12 @@
 //! Decides whose turn it is on one key. Puts run together, and so do updates, but never both at once.
+//!
+//! - Redis DEL, EXPIRE, GETEX and SET KEEPTTL are convergent updates. A DEL writes a tombstone even for a missing key, to
+//!   beat a write that is still a hint. A TTL change of a string that consensus wrote is decided by consensus.
+//! - The first owner refuses such an update once it is 5 s old. The gateway has given up by then, and the update could
+//!   erase later writes.
+//! - If a script's commit fails because the key has changed, its next attempt reserves the key from its read to its commit.
+//!   This applies in any bucket.
+//! - RENAME reserves both its keys, in key order, each from its read to its write.
 
 use std::collections::VecDeque;
 

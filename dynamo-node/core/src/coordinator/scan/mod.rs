@@ -2,6 +2,17 @@
 //!
 //! A page takes a few rounds. Hints are read before objects, so that a write which is handed off meanwhile is found in one place or the
 //! other. The page ends before the first token that lacks a quorum, and a page that starts there fails.
+//!
+//! - Members that are down are skipped. Suspect or slow ones are skipped while at most max(W-1, N-R) are missing in total,
+//!   or any number with an explicit R of 1.
+//! - A corrupt row removes its owner from that key's quorum. With N=1 the key is listed, and reading it fails.
+//!
+//! If a key's summaries differ, or it has a hint, the coordinator asks again for its records. If other keys differ by then,
+//! the rest of the page uses records.
+//!
+//! For backup and export, the nearest owner and all hint holders send values. If that owner lacks a surviving version, all
+//! owners do, so the result equals a quorum get. A backup needs the buckets' R and at least a majority of each partition's
+//! own list.
 
 mod digest;
 mod merge;

@@ -2,6 +2,25 @@
 //!
 //! A round starts by reading the local record. A majority read replaces the prepare if nothing is to be written, or if
 //! this node's last ballot still stands.
+//!
+//! If a read of a majority shows no unfinished round, the proposer can save syncs:
+//!
+//! - It skips the prepare if the last ballot was its own. No rival's ballot can lie between that and its next one, so the
+//!   promises still hold.
+//! - It skips all three phases if nothing is to be written, the records are equal, and the last proposer is among those
+//!   read. That node is needed because, having skipped a prepare, it alone may hold a newer proposal.
+//! - A proposal lists the last ballot of each of the eight latest proposers. From that, a preempted one learns whether a
+//!   rival completed its requests.
+//! - Plain puts may be resent, so a proposal lists the ids of recent ones: the last 8, and up to 256 from the last 10 s. If
+//!   a put was first sent no later than one that has dropped off that list, it could be a duplicate. It is not applied, and
+//!   its outcome is unknown.
+//! - The proposer applies a prepare or accept before it asks others, and always waits for its own sync. So it holds every
+//!   vote that it may still count.
+//! - A proposer that loses the partition runs further rounds only for the requests that it has already proposed. Each phase
+//!   then needs every owner, because none would recover a lost vote from a former owner.
+//! - New owners are asked only after a majority of the old ones has voted. A wiped joiner cannot tell that it has voted
+//!   before, but its transfer brings those votes back. So a joiner that has quarantined leftovers (P9) also votes once its
+//!   transfer is complete.
 
 use std::collections::VecDeque;
 

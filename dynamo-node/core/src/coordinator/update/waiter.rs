@@ -1,4 +1,10 @@
 //! One request at its coordinator, from its checks to its response.
+//!
+//! A write with an unknown outcome may take effect later. Nothing is promised after accepted data loss, a metadata
+//! override, an undetectable disk rollback, or when two owners lose a key at once. If no node that had a partition's purge
+//! epoch survives, even a key that was purged before can repeat an old ETag. The age of a resent put is judged by its
+//! client's clock. On a hot key, a slow clock therefore causes unknown outcomes. A fast clock, or a step back of cluster
+//! time, can let a very late retry through. A lease does not stop a paused holder.
 
 use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::id::RequestId;

@@ -1,6 +1,20 @@
 //! Chooses the exchanges that a replica needs, and trusts it again once they are complete.
 //!
 //! A replica has caught up once it has repaired from enough other owners, and no reachable member holds hints for it.
+//!
+//! - A full owner can stay behind for long, so a read that hears from one waits for the other responsive owners. If all
+//!   owners respond and one has the key, the full ones count towards R. An owner has coordinated the writes that they
+//!   refused.
+//! - A member does not count a hint for a row that the node no longer holds, if too many of its current owners are down to
+//!   take it.
+//! - A repair does not count if the peer knows newer metadata. If the peer has lost data or could not read a missing
+//!   record, it counts only once all other owners have been repaired from too.
+//! - After data loss, a repair does not count while one of the node's own rows is unreadable, because the error can be
+//!   transient.
+//! - Nobody waits for an owner that was declared lost.
+//! - A node that started empty has lost data in every partition that it owns without having streamed it, because the first
+//!   metadata it saw may have been stale. The handover records the receiving store's storage id (P12), so this survives a
+//!   restart.
 
 use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;

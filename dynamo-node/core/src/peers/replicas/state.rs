@@ -1,4 +1,20 @@
 //! How far a node can trust its replica of one partition, and the events that change that (rules P7 and P17).
+//!
+//! These events change the state:
+//!
+//! | Event | Raised when |
+//! |---|---|
+//! | Receive | The metadata assigns the replica writes, but no reads. |
+//! | HandOver | It assigns reads too, after a transfer that this incarnation completed. |
+//! | Doubt | It assigns reads without such a transfer, as after a restart. |
+//! | Release | It assigns the replica nothing. |
+//! | LoseData | The store reports data loss. |
+//! | Quarantine | The replica's records are quarantined (P9). |
+//! | CatchUp | Repairs have satisfied the rules above. |
+//! | RecoverVotes | Repairs have satisfied the rules of P17. |
+//!
+//! States are not stored. Every start takes a held replica from Absent through *Receive*, then *LoseData* if a loss is
+//! recorded, and then *Doubt* if it serves reads.
 
 use crate::interface::message::ReadValidity;
 

@@ -7,6 +7,12 @@
 //! | unresponsive | Nothing waits for it unless a quorum needs it. |
 //!
 //! Nodes may disagree, and quorums, consensus and the order of writes are safe whatever their verdicts.
+//!
+//! A node also accepts that a peer is an outlier, or lagging, if two near peers report it. Among three nodes there is only
+//! one other peer to report it, so a recent late reply from the suspect serves as the second report. A near node is not
+//! reclassified as far while it is an outlier or silent, unless one end restarts.
+//!
+//! An outlier keeps its verdict for a while, and for longer after a relapse, so that coordination does not flap.
 
 mod judge;
 mod lateness;

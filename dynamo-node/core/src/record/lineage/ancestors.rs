@@ -1,4 +1,14 @@
 //! Finds the common ancestor of each pair of siblings among the versions that any sibling keeps.
+//!
+//! | Cause | Rule |
+//! |---|---|
+//! | The writers saw one write under two dots (P3). | Shared request ids count too. If one history may have dropped ids, a later resent write in the other rules the version out. |
+//! | A Redis connection replaced its write by request id. | A write that left siblings always leaves its id. |
+//! | Clock entries were retired (P6). | Records and contexts count retirements. If two counts differ, the ancestor can only be the one version that a writer read. |
+//! | A clock was truncated (P6). | A context with over half of `clock_entries_max` entries gives no lineage. |
+//!
+//! A restored sibling does not descend from its context. It has no lineage, or one that only the other siblings of its
+//! conflict share. An update keeps the value that it changes or names by version, but not one that it overwrites unread.
 
 use dynamo_types::id::RequestId;
 use dynamo_types::key::{VALUE_BYTES_MAX, Value};

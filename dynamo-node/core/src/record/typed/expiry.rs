@@ -2,6 +2,15 @@
 //!
 //! Every node derives the same reset stamp from the deadline, so none erases what another added after it. Readers
 //! apply it to a copy, and the next update or tombstone collection stores it.
+//!
+//! - Readers apply that reset to a copy, and the next update stores it. Entries that are added while the key lives are
+//!   stamped no later.
+//! - An update that has not read R owners does not store the reset of a set or map, whose TTL they may have extended. It
+//!   adds its entries after the deadline, or fails if it needs the TTL register or another type.
+//! - Tombstone collection first stores the reset, once it is 5 s old, and purges in a later round. Otherwise A could purge
+//!   an expired set and recreate it with a new TTL while C still holds the old entries. Merging would revive them under
+//!   that TTL.
+//! - For the same reason, a TTL change overrides the expiry only of a base that it has seen.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,5 +1,10 @@
 //! With several sites, an expiry hides entries instead of dropping them, since another site may have renewed the key
 //! (rule P21).
+//!
+//! Tombstone collection and consensus read every site, so they store the reset. Collection skips busy keys, whose hidden
+//! entries would then accumulate. So when such a key expires again, it drops the entries of its earlier lifetimes, if they
+//! are large and no site is known to be behind. During a cut it keeps the oldest ones, up to a limit, because the other
+//! site can have renewed only those.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

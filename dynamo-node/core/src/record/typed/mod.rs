@@ -14,6 +14,10 @@
 //! | `lifetime` | hides expired entries that another site may have renewed |
 //! | `take` | collects a counter that another site is incrementing |
 //! | `value` | what a reader finds |
+//!
+//! Totals are not folded automatically, because an actor may have later increments that only a hint holds. A hot key's
+//! obsolete clock entries stay until it is unchanged for one round of P9. A key that a fast clock wrote is hidden at its
+//! deadline, but stays on disk until that clock's stamp has passed, like a tombstone.
 
 mod apply;
 mod batch;

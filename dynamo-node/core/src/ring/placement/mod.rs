@@ -13,6 +13,10 @@
 //! 6. `leaders` balances the primaries, which moves no data.
 //!
 //! Steps 3 to 5 solve a minimum-cost flow by shortest paths, the first of which need no search.
+//!
+//! Placement looks for the valid ring with the fewest moves. The sum of all nodes' net gains, max(0, new share - old
+//! holding), is a lower bound for them. The zone rule can make that bound unreachable, and the search is not exact: its
+//! tests allow 5% more moves than the best valid ring needs, or up to four more if that is larger.
 
 mod chain;
 mod fill;

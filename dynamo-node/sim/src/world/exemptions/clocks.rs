@@ -4,6 +4,9 @@
 //! > much later, or fail needlessly.
 //!
 //! A value is also rightly purged before its time if every owner's clock was ahead (rule P9).
+//!
+//! With several sites, a put from a slow clock can have the TTL of a change just before it, which its coordinator has
+//! missed. That lasts until the put is acknowledged, or for good if it fails.
 
 use std::collections::BTreeMap;
 

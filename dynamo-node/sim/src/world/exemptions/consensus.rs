@@ -4,6 +4,9 @@
 //! > no peer could detect.
 //!
 //! Notes the faults that limit the guarantees of per-key consensus (rule P17).
+//!
+//! If no disk survives that knew of a key's deletion, the key can also repeat an old ETag. Likewise, the cluster metadata
+//! can diverge from that of joining nodes if every other member is restored from an old copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,8 @@
 //!
 //! > A replaced or deleted value can return if its vector clock was truncated, or if the key had 64 more writes before
 //! > the first retry of its put was stored.
+//!
+//! Under last-writer-wins, a duplicate that a second node coordinates can also get a later timestamp.
 
 use dynamo_core::interface::message::Body;
 use dynamo_core::record::row::Row;

@@ -2,6 +2,8 @@
 //!
 //! > A write that only its coordinator had stored when another node took over is merged later, by its timestamp.
 //! > So is a conditional write that was left undecided.
+//!
+//! Updates in between have missed it, so its member outlasts their removal, and its value their change of the TTL.
 
 use crate::races::{Mix, RacedKey};
 use crate::world::Authored;

@@ -1,6 +1,11 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Lost copies":
 //!
 //! > A write is lost if every disk that acknowledged it loses its copy before that is repaired.
+//!
+//! A disk loses copies when it is destroyed, wiped, restored or corrupt. A joiner that was dismissed while it was down
+//! counts as such a disk until it delivers its copies. It quarantines them instead if their partition's tombstones were
+//! purged meanwhile. If every member that knew of such a purge was lost, the new owners quarantine their own records when
+//! it returns.
 
 use dynamo_core::record::Record;
 use dynamo_core::record::row::Row;

@@ -14,6 +14,8 @@
 //! | 1 | fewer |
 //!
 //! The count is derived from the request and the metadata. What the coordinator reports cannot lower it.
+//!
+//! During a ring change, one below every configured value may reach only outdated replicas.
 
 use dynamo_core::metadata::ClusterState;
 use dynamo_types::id::NodeId;

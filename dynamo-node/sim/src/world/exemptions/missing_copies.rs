@@ -1,6 +1,8 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Missing copies":
 //!
 //! > While a lost copy of a key is being repaired, a request can miss an earlier write.
+//!
+//! Its quorum may share only that replica with the write.
 
 use crate::world::RowLosses;
 

@@ -1,6 +1,8 @@
 //! The [limit](../../../../../shared/docs/reference/concepts.md#limits) "Ring changes":
 //!
 //! > Nodes that are leaving do not count towards the two that a write needs.
+//!
+//! One of the two must not be about to receive the key's partition.
 
 use dynamo_core::metadata::Status;
 
