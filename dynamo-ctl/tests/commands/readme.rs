@@ -2,10 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::fs;
 use std::net::SocketAddr;
 
-use dynamo_testkit::transcript::steps;
+use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Cluster, Lab};
 
 use super::examples::{GUIDES, README, TUTORIAL, run_in_order};
@@ -18,25 +17,29 @@ fn the_commands_of_the_readme_work_in_order() {
     let lab = Lab::new();
     lab.require("type curl redis-cli");
     let cluster = with_pending_node(&lab);
-    let config = fs::read_to_string(cluster.node(1).join("node.toml")).unwrap();
-    let port = |setting: &str| {
-        let address = config.lines().find_map(|line| line.strip_prefix(setting)).unwrap();
-        address.trim_matches('"').parse::<SocketAddr>().unwrap().port()
-    };
-    // The README has the default ports of node-1, and this cluster has free ones.
-    let http = format!("127.0.0.1:{}/", port("http_listen = "));
-    let redis = format!("-p {} ", port("redis_listen = "));
-    let mut steps = steps(README);
+    // A newcomer repeats commands, and that must not end in an error either.
+    let steps = with_own_ports(&cluster, steps(README));
+    let failures = run_in_order(lab, &[steps.clone(), repeatable(steps)].concat());
+    assert!(failures.is_empty(), "{failures}");
+}
+
+/// A node that has left needs a new process to join again.
+fn repeatable(mut steps: Vec<Step>) -> Vec<Step> {
+    steps.retain(|step| !step.command.contains("node join"));
+    steps
+}
+
+/// The pages have the default ports of node-1, and a test's cluster has free ones.
+fn with_own_ports(cluster: &Cluster, mut steps: Vec<Step>) -> Vec<Step> {
+    let http = format!("{}/", cluster.gateway(1, "http"));
+    let redis = format!("-p {} ", cluster.gateway(1, "redis").parse::<SocketAddr>().unwrap().port());
     for (program, default, own) in [("curl ", "127.0.0.1:7700/", http), ("redis-cli ", "-p 7800 ", redis)] {
-        let calls: Vec<_> = steps.iter_mut().filter(|step| step.command.contains(program)).collect();
-        assert!(!calls.is_empty(), "no console block runs {program}");
-        for step in calls {
+        for step in steps.iter_mut().filter(|step| step.command.contains(program)) {
             assert!(step.command.contains(default), "this would not reach the test's cluster: {step:?}");
             step.command = step.command.replace(default, &own);
         }
     }
-    let failures = run_in_order(lab, &steps);
-    assert!(failures.is_empty(), "{failures}");
+    steps
 }
 
 #[test]
@@ -57,10 +60,10 @@ fn the_readme_merges_its_cart_in_either_order() {
 #[test]
 fn the_commands_of_the_tutorial_and_its_guides_work_in_order() {
     let lab = Lab::new();
-    lab.require("type jq");
-    let _cluster = with_pending_node(&lab);
-    let failures =
-        run_in_order(lab, &[steps(GUIDES), steps(TUTORIAL.split_once(TWO_SITES).unwrap().0)].concat());
+    lab.require("type jq curl");
+    let cluster = with_pending_node(&lab);
+    let steps = [steps(GUIDES), steps(TUTORIAL.split_once(TWO_SITES).unwrap().0)].concat();
+    let failures = run_in_order(lab, &with_own_ports(&cluster, steps));
     assert!(failures.is_empty(), "{failures}");
 }
 
