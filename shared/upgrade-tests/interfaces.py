@@ -35,8 +35,10 @@ def command_line(old: Path, new: Path) -> str:
         if not help_of(new, *command) and is_announced(" ".join(command[1:])):
             continue
         words = set(accepted_words(help_of(old, *command)))
-        accepted = set(accepted_words(help_of(new, *command)))
-        accepted.update(option_values(help_of(new, *command)))
+        # A command's help omits the global options, and flags that it accepts without effect.
+        helps = help_of(new, *command) + help_of(new, command[0]).partition("Global options:")[2]
+        accepted = {*accepted_words(helps), *option_values(helps)}
+        accepted.update(word for word in words - accepted if word.startswith("-") and help_of(new, *command, word))
         before.update(" ".join([*command, word]) for word in words if word in accepted or not is_announced(word))
         now.update(" ".join([*command, word]) for word in accepted)
     return require_all("flags, arguments, values and variables", before, now)

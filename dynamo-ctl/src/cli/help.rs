@@ -9,11 +9,11 @@ pub(super) const BRIEF: &str = "{about-with-newline}\n{before-help}{usage-headin
 
 const MORE: &str = "See `dynamo-ctl --help` for descriptions and global options, and\n`dynamo-ctl help COMMAND` for one command.";
 
-/// Makes `-h` end with a pointer to the global options, which only `--help` lists.
+/// Makes a command's help end with a pointer to the global options.
 pub(super) fn with_pointer(command: Command) -> Command {
     command
-        .after_help("See --help for details and global options, such as -o, --jq and --profile.")
-        .after_long_help("")
+        .after_help("See --help for details, and `dynamo-ctl --help` for global options such as -o.")
+        .after_long_help("See `dynamo-ctl --help` for global options, such as -o, --jq and --profile.")
 }
 
 /// Lists the commands under their tasks: only the names for `-h`, and with descriptions for `--help`.
@@ -87,13 +87,18 @@ mod tests {
     }
 
     #[test]
-    fn only_long_help_lists_the_global_options() {
-        for command in ["node", "node join", "get"] {
-            let short = help(&format!("dynamo-ctl {command} -h"));
-            assert!(!short.contains("--no-headers") && short.contains("global options"), "{short}");
-            let long = help(&format!("dynamo-ctl {command} --help"));
-            assert!(long.contains("--no-headers") && !long.contains("See --help"), "{long}");
+    fn the_help_of_a_command_only_points_to_the_global_options() {
+        for line in ["node -h", "node --help", "member join -h", "node join --help", "get -h", "get --help"] {
+            let help = help(&format!("dynamo-ctl {line}"));
+            assert!(!help.contains("--no-headers") && help.contains("global options"), "{help}");
         }
+    }
+
+    #[test]
+    fn yes_is_listed_only_where_it_has_an_effect() {
+        Invocation::parse("dynamo-ctl put k v --yes").unwrap();
+        assert!(!help("dynamo-ctl put --help").contains("--yes"));
+        assert!(help("dynamo-ctl node join --help").contains("--yes"));
     }
 
     #[test]

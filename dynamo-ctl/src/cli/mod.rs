@@ -41,14 +41,24 @@ const WRITE_FILES: [&str; 2] = ["create", "export"];
 
 /// The parser. It is also the only source of the manual pages and the completions.
 pub fn command() -> Command {
-    let root = Command::new("dynamo-ctl").version(env!("CARGO_PKG_VERSION")).max_term_width(100);
-    let root = Global::augment_args(root).mut_args(|option| option.hide_short_help(true));
-    help::by_task(with_examples(with_entries(root, ABOUT, top_level()), EXAMPLES))
+    help::by_task(with_examples(with_entries(root(), ABOUT, top_level()), EXAMPLES))
+}
+
+fn root() -> Command {
+    let root = Command::new(manual::PROGRAM).version(env!("CARGO_PKG_VERSION")).max_term_width(100);
+    Global::augment_args(root).mut_args(|option| option.hide_short_help(true))
 }
 
 /// The parser for a command line. Without `--help`, its top-level help fits on one screen.
 pub(crate) fn command_for(arguments: &[OsString]) -> Command {
-    if arguments.iter().any(|word| word == "--help") {
+    let is_named = |entry: &&Entry| {
+        let mut names = aliases(manual::PROGRAM, entry.name).iter().chain([&entry.name]);
+        arguments.get(1).is_some_and(|word| names.any(|name| word == name))
+    };
+    if let Some(entry) = top_level().find(is_named) {
+        // Building every command takes longer than most of them run. A command's help only points to the global options.
+        with_entries(root().mut_args(|option| option.hide_long_help(true)), ABOUT, [entry].into_iter())
+    } else if arguments.iter().any(|word| word == "--help") {
         command()
     } else {
         command().help_template(help::BRIEF)
@@ -134,18 +144,10 @@ fn with_examples(command: Command, examples: &[&str]) -> Command {
 
 /// Scripts pass `--yes` to whatever changes something, so it must not be an error where nothing is asked.
 fn with_yes(command: Command) -> Command {
-    let has = |id: &str| command.get_arguments().any(|argument| argument.get_id() == id);
-    if has("yes") {
+    if command.get_arguments().any(|argument| argument.get_id() == "yes") {
         return command;
     }
-    let help = if has("confirm") {
-        "Has no effect: this command needs --confirm"
-    } else {
-        "Has no effect: this command does not ask for confirmation"
-    };
-    command.arg(
-        Arg::new("yes").short('y').long("yes").action(ArgAction::SetTrue).help(help).hide_short_help(true),
-    )
+    command.arg(Arg::new("yes").short('y').long("yes").action(ArgAction::SetTrue).hide(true))
 }
 
 fn with_watch_options(command: Command) -> Command {

@@ -169,7 +169,12 @@ fn descendants<'a>(group: &'a Command, path: &str) -> Vec<(String, &'a Command)>
 }
 
 fn flag_tips(root: &Command, typed: &Typed<'_>, word: &str) -> Vec<String> {
+    let phrase = format!("{} --{word}", typed.path.join(" "));
+    let row = equivalents().find(|[theirs, _]| theirs.contains(&phrase.as_str()));
+    let translated: Vec<_> =
+        row.into_iter().flat_map(|[_, ours]| ours).map(|line| format!("dynamo-ctl {line}")).collect();
     let guesses = [
+        did_you_mean(&translated),
         did_you_mean(&flags_by_name(typed.command, word)),
         flags_by_help(typed.command, word),
         flag_elsewhere(root, typed, word),
@@ -270,6 +275,11 @@ fn suggest(words: &[String], unknown: usize) -> Vec<String> {
         }),
         translate(words.get(..=unknown).unwrap_or_default()),
         // Within a group, `delete` does not mean the command that deletes keys.
+        ours(&|it, _| {
+            it == std::slice::from_ref(word)
+                && word != "delete"
+                && !aliases("", "delete").contains(&word.as_str())
+        }),
         ours(&|it, is_harmless| it.last() == Some(word) && (group.is_empty() || (is_general && is_harmless))),
         ours(&|it, is_harmless| {
             let is_cut_short = |last: &String| word.len() > 2 && last.starts_with(word);
@@ -343,6 +353,10 @@ mod tests {
             ("upgrade status", "upgrade show"),
             ("slow", "slowlog"),
             ("node jion", "node join"),
+            ("put photo --file photo.jpg", "put KEY @FILE"),
+            ("node ok-to-stop node-1", "node drain --dry-run"),
+            ("ring rebalance", "rebalance"),
+            ("repair doctor", "doctor"),
         ] {
             let shown = parse(typed).to_string();
             assert!(shown.contains(&format!("did you mean `dynamo-ctl {meant}`")), "{typed}: {shown}");
