@@ -3,8 +3,8 @@
 use std::time::Instant;
 
 use dynamo_types::id::OperationId;
-use dynamo_types::wire::background::JobKind;
 use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::observed::background::JobKind;
 use dynamo_types::wire::operation::{Operation, OperationState, Transfer};
 use dynamo_types::wire::plan::Change;
 use dynamo_types::wire::status::Liveness;

@@ -24,7 +24,7 @@ pub(crate) trait Subcommand: Args + 'static {
     /// Whether to use a multi-threaded runtime.
     const IS_PARALLEL: bool = false;
 
-    /// Example command lines for the help and man page. `tests/commands/examples.rs` runs them.
+    /// Example command lines for the help and man page. `tests/commands/docs/examples.rs` runs them.
     const EXAMPLES: &[&str];
 
     /// Whether these arguments make the command read-only. `--dry-run` always does.

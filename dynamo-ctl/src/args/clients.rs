@@ -1,6 +1,6 @@
 //! Selects the clients to report on.
 
-use dynamo_types::wire::clients::ClientId;
+use dynamo_types::wire::observed::clients::ClientId;
 
 use crate::prelude::*;
 

@@ -1,7 +1,7 @@
 //! Asks the members for their client reports or slow logs.
 
-use dynamo_types::wire::clients::ClientsReport;
 use dynamo_types::wire::control::FromReport;
+use dynamo_types::wire::observed::clients::ClientsReport;
 use futures_util::future::join_all;
 
 use crate::prelude::*;

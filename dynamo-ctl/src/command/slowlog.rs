@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_ops::clients::merge_slow_logs;
-use dynamo_types::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
+use dynamo_types::wire::observed::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
 
 use crate::args::clients::{Who, is_selected};
 use crate::cluster::reports::Reports;

@@ -268,7 +268,7 @@ mod tests {
     use dynamo_types::id::{BucketId, NodeId, OperationId, PlanId};
     use dynamo_types::key::Key;
     use dynamo_types::token::PartitionId;
-    use dynamo_types::wire::background::BackgroundSettings;
+    use dynamo_types::wire::observed::background::BackgroundSettings;
     use dynamo_types::wire::plan::Change;
 
     use super::*;

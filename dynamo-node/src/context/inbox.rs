@@ -16,12 +16,12 @@ use dynamo_core::interface::message::Envelope;
 use dynamo_core::time::LONG_PAUSE_MS;
 use dynamo_transport::{Connection, Responder};
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::control::{Command, Query, QueryResult};
+use dynamo_types::wire::observed::checkup::StartFailure;
+use dynamo_types::wire::observed::vitals::CertificateSummary;
 use dynamo_types::wire::plan::Author;
 use dynamo_types::wire::protocol::{TooOld, encode_for};
 use dynamo_types::wire::rpc::{Answer, Request, Response, Verb};
-use dynamo_types::wire::vitals::CertificateSummary;
 use serde::Serialize;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 

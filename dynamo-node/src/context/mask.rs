@@ -11,7 +11,7 @@ use dynamo_types::key::{Key, Value};
 use dynamo_types::mask::{masked, shown_prefix};
 use dynamo_types::token::Token;
 use dynamo_types::wire::control::{Query, Report};
-use dynamo_types::wire::slowlog::SlowRequest;
+use dynamo_types::wire::observed::slowlog::SlowRequest;
 use dynamo_types::wire::telemetry::Packed;
 
 /// How many listings can be continued.

@@ -16,8 +16,8 @@ use dynamo_transport::{Connection, Incoming, Responder};
 use dynamo_types::error::{ErrorCode, Failure};
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::wire::NotAMessage;
-use dynamo_types::wire::checkup::StartCheck;
 use dynamo_types::wire::node::ConfigurationReport;
+use dynamo_types::wire::observed::checkup::StartCheck;
 use tokio::sync::{Mutex, watch};
 
 use self::inbox::Dispatcher;

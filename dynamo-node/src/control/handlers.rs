@@ -12,7 +12,7 @@ use dynamo_types::wire::balance::LoadReport;
 use dynamo_types::wire::control::{Query, QueryResult, Report};
 use tokio::task::spawn_blocking;
 
-use dynamo_types::wire::evidence::Evidence;
+use dynamo_types::wire::observed::evidence::Evidence;
 use std::thread::available_parallelism;
 
 use super::{PendingCommand, Turn};

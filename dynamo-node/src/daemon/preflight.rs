@@ -9,8 +9,8 @@ use std::time::UNIX_EPOCH;
 
 use dynamo_transport::{Credentials, LinkError};
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::checkup::StartCheck;
 use dynamo_types::wire::node::{ConfigurationReport, Setting};
+use dynamo_types::wire::observed::checkup::StartCheck;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 

@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use dynamo_types::wire::checkup::StartFailure;
+use dynamo_types::wire::observed::checkup::StartFailure;
 
 const MIB: u64 = 1 << 20;
 

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use dynamo_transport::{Endpoint, Settings};
 use dynamo_types::wire::Plane;
-use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::control::Query;
 use dynamo_types::wire::envelope::encode_query;
+use dynamo_types::wire::observed::checkup::StartFailure;
 use futures_util::StreamExt;
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;

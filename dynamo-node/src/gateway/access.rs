@@ -13,7 +13,7 @@ use dynamo_types::error::{ErrorCode, Failure};
 use dynamo_types::id::Name;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::access::{Grant, SecretHash};
-use dynamo_types::wire::clients::Credential;
+use dynamo_types::wire::observed::clients::Credential;
 
 use super::arrival::Input;
 use super::backend::{Backend, now_ms};

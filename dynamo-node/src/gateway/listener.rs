@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use dynamo_transport::Identity;
 use dynamo_types::error::ErrorCode;
-use dynamo_types::wire::clients::{Credential, Port};
+use dynamo_types::wire::observed::clients::{Credential, Port};
 use futures_util::FutureExt;
 use rustix::io::Errno;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::sync::mpsc::{self, Sender};
 
-use dynamo_types::wire::background::BackgroundStatus;
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::background::BackgroundStatus;
 use dynamo_types::wire::usage::UsageReport;
 
 use super::telemetry::Archive;

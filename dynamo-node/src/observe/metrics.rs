@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use dynamo_types::wire::background::{BackgroundStatus, Job};
 use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::observed::background::{BackgroundStatus, Job};
 use dynamo_types::wire::usage::{BucketUsage, UsageReport};
 
 use super::{backups, process};

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_types::wire::evidence::{READING_SECONDS, Reading};
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::evidence::{READING_SECONDS, Reading};
 
 use super::clients::Clients;
 use super::process;

@@ -26,11 +26,11 @@ use dynamo_core::time;
 use dynamo_transport::Endpoint;
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::control::{Command, FromReport, Query};
+use dynamo_types::wire::observed::checkup::StartFailure;
+use dynamo_types::wire::observed::vitals::{LastWords, Machine};
 use dynamo_types::wire::operation::Transfer;
 use dynamo_types::wire::plan::Author;
-use dynamo_types::wire::vitals::{LastWords, Machine};
 use tokio::sync::{RwLock, mpsc};
 use tokio::task::JoinSet;
 

@@ -10,7 +10,7 @@ use dynamo_core::interface::input::Intake;
 use dynamo_transport::Connection;
 use dynamo_types::error::Failure;
 use dynamo_types::wire::Protocol;
-use dynamo_types::wire::clients::{Credential, Port};
+use dynamo_types::wire::observed::clients::{Credential, Port};
 use dynamo_types::wire::protocol::decode_from;
 use dynamo_types::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
 

@@ -5,14 +5,14 @@ use dynamo_types::error::Failure;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::Plane;
 use dynamo_types::wire::audit::{BulkResolve, MassDeletion};
-use dynamo_types::wire::checkup::StartFailure;
 use dynamo_types::wire::conflict::ConflictsAsked;
 use dynamo_types::wire::control::{Command, Query};
 use dynamo_types::wire::node::BackupRecord;
+use dynamo_types::wire::observed::checkup::StartFailure;
+use dynamo_types::wire::observed::slowlog::SlowLogQuery;
 use dynamo_types::wire::plan::Objective;
 use dynamo_types::wire::replication::PlanQuery;
 use dynamo_types::wire::scan::RecordScan;
-use dynamo_types::wire::slowlog::SlowLogQuery;
 use dynamo_types::wire::telemetry::{Resolution, Since, Start};
 use dynamo_types::wire::usage::LargestKeysQuery;
 

@@ -55,8 +55,8 @@ fn the_carts_of_the_manual_lose_nothing() {
     }
 
     fs::write(lab.path().join("cart.py"), example(&cluster, "python")).unwrap();
-    script(&lab, &cluster, "cart_model");
-    script(&lab, &cluster, "cart_failover");
+    script(&lab, &cluster, "web/cart_model");
+    script(&lab, &cluster, "web/cart_failover");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn the_carts_of_the_manual_take_additions_without_a_read_quorum() {
     for (language, file) in [("sh", "cart.sh"), ("js", "cart.js"), ("python", "cart.py")] {
         fs::write(lab.path().join(file), example(&cluster, language)).unwrap();
     }
-    script(&lab, &cluster, "cart_outage");
+    script(&lab, &cluster, "web/cart_outage");
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn the_sessions_of_the_manual_follow_their_model_through_a_cut_and_a_kill() {
     let cluster = lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]);
     let section = HTTP_PAGE.split_once("## Sessions").unwrap().1;
     fs::write(lab.path().join("sessions.py"), example_in(section, &cluster, "python")).unwrap();
-    script(&lab, &cluster, "session_model");
+    script(&lab, &cluster, "web/session_model");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn keys_stay_text_in_every_shell() {
 fn a_generated_python_client_reads_and_writes() {
     let lab = Lab::new();
     lab.require("python3 -c 'import openapi_python_client'");
-    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "generated_client");
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "web/generated_client");
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn random_commands_get_the_replies_of_redis() {
     lab.require("type python3 redis-cli redis-server");
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     allow_transactions(&lab, &mut cluster);
-    script(&lab, &cluster, "like_redis_random");
+    script(&lab, &cluster, "commands/like_redis_random");
 }
 
 #[test]
@@ -132,17 +132,21 @@ fn redis_counters_sets_and_hashes_lose_no_update_and_need_no_majority() {
     let lab = Lab::new();
     lab.require("type redis-cli && python3 -c 'import redis'");
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
-    script(&lab, &cluster, "typed_keys");
+    script(&lab, &cluster, "commands/typed_keys");
     cluster.terminate(2);
     cluster.terminate(3);
-    script(&lab, &cluster, "typed_keys_minority");
+    script(&lab, &cluster, "commands/typed_keys_minority");
 }
 
 #[test]
 fn a_redis_cart_is_writable_on_both_sides_of_a_partition() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
-    script(&lab, &lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]), "typed_keys_split");
+    script(
+        &lab,
+        &lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]),
+        "commands/typed_keys_split",
+    );
 }
 
 #[test]

@@ -11,7 +11,7 @@ fn clients_are_counted_named_and_limited_over_every_protocol() {
     let lab = Lab::new();
     lab.require(TOOLS);
     let cluster = with_metrics(&lab, "2");
-    script(&lab, &cluster, "accounting");
+    script(&lab, &cluster, "resources/accounting");
 }
 
 #[test]
@@ -26,7 +26,7 @@ fn a_failure_has_the_same_code_on_every_interface() {
 fn a_node_out_of_connections_or_descriptors_answers_with_an_error() {
     let lab = Lab::new();
     lab.require(TOOLS);
-    script(&lab, &with_metrics(&lab, "1"), "descriptors");
+    script(&lab, &with_metrics(&lab, "1"), "resources/descriptors");
 }
 
 #[test]

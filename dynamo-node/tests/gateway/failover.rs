@@ -11,7 +11,7 @@ fn sentinel_clients_survive_a_kill_and_a_rolling_restart() {
     let mut cluster = lab.dev(&["--partitions", "16"]);
     cluster.reconfigure(1, "anonymous = true", "anonymous = false");
     lab.await_health();
-    script(&lab, &cluster, "sentinel");
+    script(&lab, &cluster, "sentinel/sentinel");
 }
 
 #[test]
@@ -21,7 +21,7 @@ fn sentinel_clients_leave_a_drained_or_isolated_node() {
     script(
         &lab,
         &lab.dev(&["--nodes", "3", "--zones", "3", "--latency", "1ms", "--partitions", "16"]),
-        "sentinel_isolated",
+        "sentinel/sentinel_isolated",
     );
 }
 
@@ -29,7 +29,7 @@ fn sentinel_clients_leave_a_drained_or_isolated_node() {
 fn sentinel_clients_leave_a_node_before_its_decommission_ends() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
-    script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "sentinel_decommission");
+    script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "sentinel/sentinel_decommission");
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn sentinel_clients_leave_a_node_before_its_decommission_ends() {
 fn sentinel_clients_stay_if_no_node_is_better() {
     let lab = Lab::new();
     lab.require("type python3");
-    script(&lab, &lab.dev(&["--nodes", "5", "--partitions", "16"]), "sentinel_minority");
+    script(&lab, &lab.dev(&["--nodes", "5", "--partitions", "16"]), "sentinel/sentinel_minority");
 }
 
 #[test]
@@ -45,6 +45,6 @@ fn rename_keeps_type_and_ttl_and_drops_no_concurrent_write() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
     let cluster = configured(&lab, "3", "[gateway]\nmulti_key_transactions = false");
-    script(&lab, &cluster, "rename");
-    script(&lab, &cluster, "rename_races");
+    script(&lab, &cluster, "commands/rename");
+    script(&lab, &cluster, "commands/rename_races");
 }

@@ -8,7 +8,11 @@ pub(crate) const REDIS_PY: &str = "python3 -c 'import redis'";
 
 pub(crate) fn script(lab: &Lab, cluster: &Cluster, name: &str) {
     let line = format!("python3 -B '{SCRIPTS}/{name}.py'");
-    let ran = lab.shell_in(lab.path(), &line, &[("CLUSTER", cluster.directory().to_str().unwrap())]);
+    let ran = lab.shell_in(
+        lab.path(),
+        &line,
+        &[("CLUSTER", cluster.directory().to_str().unwrap()), ("PYTHONPATH", SCRIPTS)],
+    );
     assert_eq!(ran.code, 0, "{name}: {}", ran.stderr);
 }
 

@@ -8,7 +8,7 @@ use crate::fixture::{script, with_metrics};
 fn watchers_of_a_key_share_one_poll() {
     let lab = Lab::new();
     lab.require("command -v python3");
-    script(&lab, &with_metrics(&lab, "1"), "watchers");
+    script(&lab, &with_metrics(&lab, "1"), "web/watchers");
 }
 
 #[test]
@@ -16,10 +16,10 @@ fn counters_sets_and_maps_are_served_over_http() {
     let lab = Lab::new();
     lab.require("command -v python3");
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
-    script(&lab, &cluster, "types_http");
+    script(&lab, &cluster, "web/types_http");
     cluster.terminate(2);
     cluster.terminate(3);
-    script(&lab, &cluster, "types_http_minority");
+    script(&lab, &cluster, "web/types_http_minority");
 }
 
 #[test]
@@ -28,10 +28,10 @@ fn http_writes_honour_preconditions() {
     lab.require("type python3");
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
     lab.ctl(&["bucket", "set", "exact", "--linearizable"]).expect_code(0);
-    script(&lab, &cluster, "conditional_http");
+    script(&lab, &cluster, "web/conditional_http");
     cluster.terminate(2);
     cluster.terminate(3);
-    script(&lab, &cluster, "conditional_http_minority");
+    script(&lab, &cluster, "web/conditional_http_minority");
 }
 
 #[test]
@@ -41,5 +41,5 @@ fn a_context_protects_later_writes_and_patch_changes_only_the_ttl() {
     let cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
     lab.ctl(&["bucket", "set", "shop", "--create", "--conflicts", "lww"]).expect_code(0);
     lab.ctl(&["bucket", "set", "exact", "--linearizable"]).expect_code(0);
-    script(&lab, &cluster, "contexts");
+    script(&lab, &cluster, "web/contexts");
 }

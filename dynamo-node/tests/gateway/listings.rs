@@ -8,5 +8,5 @@ use crate::fixture::{REDIS_PY, script};
 fn a_prefix_is_listed_without_paging_through_other_keys() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
-    script(&lab, &lab.dev(&["--partitions", "16"]), "listings");
+    script(&lab, &lab.dev(&["--partitions", "16"]), "commands/listings");
 }

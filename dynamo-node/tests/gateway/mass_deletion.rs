@@ -8,5 +8,5 @@ use crate::fixture::{REDIS_PY, script};
 fn mass_deletions_are_audited_and_a_token_can_lack_flushdb() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
-    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "mass_deletion");
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "commands/mass_deletion");
 }

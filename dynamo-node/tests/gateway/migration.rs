@@ -11,14 +11,14 @@ fn every_key_is_copied_or_named() {
     let lab = Lab::new();
     lab.require(TOOLS);
     lab.clock_library();
-    script(&lab, &lab.dev(&["--partitions", "16"]), "migration");
+    script(&lab, &lab.dev(&["--partitions", "16"]), "migration/migration");
 }
 
 #[test]
 fn an_import_destroys_nothing_unasked() {
     let lab = Lab::new();
     lab.require(TOOLS);
-    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "migration_guards");
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "migration/migration_guards");
 }
 
 #[test]
@@ -28,12 +28,12 @@ fn a_source_with_tls_and_users_goes_to_the_configured_buckets() {
     let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
     cluster.reconfigure(1, "[gateway]", "[gateway]\ndatabases = [\"default\", \"carts\"]");
     lab.await_health();
-    script(&lab, &cluster, "migration_secure");
+    script(&lab, &cluster, "migration/migration_secure");
 }
 
 #[test]
 fn a_django_user_stays_logged_in() {
     let lab = Lab::new();
     lab.require(TOOLS);
-    script(&lab, &lab.dev(&["--partitions", "16"]), "migration_django");
+    script(&lab, &lab.dev(&["--partitions", "16"]), "migration/migration_django");
 }

@@ -27,5 +27,5 @@ fn a_burst_on_a_narrow_link_is_refused_in_part_and_service_returns() {
     lab.require(REDIS_PY);
     let cluster =
         lab.dev(&["--zones", "3", "--latency", "20ms", "--bandwidth", "2Mbit", "--partitions", "16"]);
-    script(&lab, &cluster, "burst");
+    script(&lab, &cluster, "resources/burst");
 }

@@ -1,6 +1,6 @@
 //! Load and errors by client, summed over all nodes.
 
-use dynamo_types::wire::clients::ClientStats;
+use dynamo_types::wire::observed::clients::ClientStats;
 use std::net::SocketAddr;
 
 use dynamo_ops::clients::merge_clients;

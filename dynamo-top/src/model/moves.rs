@@ -1,7 +1,7 @@
 //! Ring changes: the staged plan, operations and partition transfers.
 
 use dynamo_ops::findings::background::Activity;
-use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::observed::background::JobKind;
 use dynamo_types::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 use dynamo_types::wire::replication::ReplicasChange;
 use serde::Serialize;

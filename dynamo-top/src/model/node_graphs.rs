@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use dynamo_ops::explain::Witness;
 use dynamo_ops::explain::nodes::{Comparison, Figure, current, median};
 use dynamo_types::id::{Name, NodeId};
-use dynamo_types::wire::evidence::Evidence;
+use dynamo_types::wire::observed::evidence::Evidence;
 use dynamo_types::wire::service::TARGET_US;
 
 use crate::model::clients::{self, ClientRow};

@@ -1,6 +1,6 @@
 //! The latest slow requests or, while time is frozen, those of the heat map's last column.
 
-use dynamo_types::wire::slowlog::SlowRequest;
+use dynamo_types::wire::observed::slowlog::SlowRequest;
 use serde::Serialize;
 
 use crate::model::scene::Scene;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
-use dynamo_types::wire::evidence::{Evidence, READING_SECONDS, Reading};
+use dynamo_types::wire::observed::evidence::{Evidence, READING_SECONDS, Reading};
 use dynamo_types::wire::service::TARGET_US;
 
 pub const READING_MS: u64 = READING_SECONDS * 1_000;

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use dynamo_types::wire::slowlog::{SlowLogPage, SlowRequest};
+use dynamo_types::wire::observed::slowlog::{SlowLogPage, SlowRequest};
 
 const CAPACITY: usize = 4_096;
 

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use dynamo_types::wire::clients::{ClientErrors, ClientStats, ClientsReport};
-use dynamo_types::wire::slowlog::{SlowLogPage, SlowRequest};
+use dynamo_types::wire::observed::clients::{ClientErrors, ClientStats, ClientsReport};
+use dynamo_types::wire::observed::slowlog::{SlowLogPage, SlowRequest};
 
 /// Merges the reports by client, sorted by descending request rate.
 pub fn merge_clients<'a>(reports: impl IntoIterator<Item = &'a ClientsReport>) -> Vec<ClientStats> {

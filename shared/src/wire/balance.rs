@@ -5,7 +5,7 @@ use std::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::clients::ClientId;
+use super::observed::clients::ClientId;
 use super::plan::Author;
 use crate::id::{BucketId, Name};
 use crate::token::{PartitionId, Token};

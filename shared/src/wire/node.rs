@@ -7,11 +7,11 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::checkup::ReceivedStartFailure;
+use super::observed::checkup::ReceivedStartFailure;
+use super::observed::vitals::Vitals;
 use super::protocol::InfoSince;
 use super::repair::{Comparison, Reaping};
 use super::status::{CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus, Whoami};
-use super::vitals::Vitals;
 use crate::id::{BucketId, NodeId};
 use crate::key::Key;
 use crate::token::PartitionId;

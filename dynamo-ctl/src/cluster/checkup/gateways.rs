@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 
 use dynamo_ops::findings::Observed;
 use dynamo_ops::findings::checkup::{GatewayProbe, ProbeStep};
-use dynamo_types::wire::clients::{Port, PortStats};
 use dynamo_types::wire::node::{ConfigurationReport, NodeReport};
+use dynamo_types::wire::observed::clients::{Port, PortStats};
 use futures_util::future::join_all;
 
 use super::probe::{Target, probe};

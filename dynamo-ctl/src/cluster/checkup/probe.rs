@@ -3,7 +3,7 @@
 use std::io;
 
 use dynamo_ops::findings::checkup::{CertificateFault, ProbeStep};
-use dynamo_types::wire::clients::Port;
+use dynamo_types::wire::observed::clients::Port;
 use futures_util::future::select_ok;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, lookup_host};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use clap::ValueEnum;
 use dynamo_ops::clients::merge_errors;
-use dynamo_types::wire::clients::{ClientId, ClientStats};
+use dynamo_types::wire::observed::clients::{ClientId, ClientStats};
 
 use crate::args::clients::Who;
 use crate::cluster::reports::{Head, Reports};

@@ -1,6 +1,6 @@
 //! The flags of `cluster set` that pace background work.
 
-use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::observed::background::BackgroundSettings;
 
 use crate::args::bucket_settings::bad_setting;
 use crate::prelude::*;

@@ -2,8 +2,8 @@
 
 use dynamo_types::level::Durability;
 use dynamo_types::map::{Bucket, ConflictPolicy};
-use dynamo_types::wire::background::BackgroundSettings;
 use dynamo_types::wire::cluster::TransferLimits;
+use dynamo_types::wire::observed::background::BackgroundSettings;
 use dynamo_types::wire::settings::ClusterConfig;
 
 use crate::prelude::*;

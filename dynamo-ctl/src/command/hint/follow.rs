@@ -1,7 +1,7 @@
 //! Waits while nodes deliver or drop hints, and reports the outcome for each.
 
-use dynamo_types::wire::background::JobKind;
 use dynamo_types::wire::hint::HintsView;
+use dynamo_types::wire::observed::background::JobKind;
 
 use crate::command::hint::read::HintReports;
 use crate::poll::Poller;

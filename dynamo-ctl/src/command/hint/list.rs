@@ -1,8 +1,8 @@
 //! `hint list`: shows the hinted handoff backlog.
 
 use dynamo_ops::findings::background::Activity;
-use dynamo_types::wire::background::JobKind;
 use dynamo_types::wire::hint::HintsKept;
+use dynamo_types::wire::observed::background::JobKind;
 
 use crate::command::hint::read::{HintReports, owner_state};
 use crate::prelude::*;

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use dynamo_client::ClientError;
-use dynamo_types::wire::checkup::StartCheck;
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::checkup::StartCheck;
 use futures_util::future::join_all;
 
 use crate::app::consent::announce;

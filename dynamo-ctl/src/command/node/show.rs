@@ -3,7 +3,7 @@
 use dynamo_ops::explain::nodes::{Comparison, Figure, current};
 use dynamo_ops::explain::witnesses;
 use dynamo_types::wire::cluster::Status;
-use dynamo_types::wire::evidence::Evidence;
+use dynamo_types::wire::observed::evidence::Evidence;
 
 use super::detail::Detail;
 use crate::cluster::node_config::fetch;

@@ -2,7 +2,7 @@
 
 use dynamo_ops::findings::background::describe;
 use dynamo_types::id::OperationId;
-use dynamo_types::wire::background::{BackgroundSettings, JobKind, Limit};
+use dynamo_types::wire::observed::background::{BackgroundSettings, JobKind, Limit};
 
 use crate::prelude::*;
 use crate::schema::operation::OperationForm;

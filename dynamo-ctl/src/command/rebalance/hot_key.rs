@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use dynamo_types::balance::Measure;
 use dynamo_types::wire::balance::KeyTraffic;
-use dynamo_types::wire::clients::ClientId;
+use dynamo_types::wire::observed::clients::ClientId;
 
 use crate::prelude::*;
 use crate::staging::by_load::Rebalancing;

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use dynamo_types::wire::background::JobKind;
+use dynamo_types::wire::observed::background::JobKind;
 use dynamo_types::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
 use crate::command::repair::begin::{Outcome, TaskRow};

@@ -7,7 +7,7 @@ use dynamo_testkit::values::Conflict;
 
 use super::values::{assert_same_items, generate};
 use super::{assert_contents, import, one_node, script};
-use crate::examples::{GUIDES, README};
+use crate::docs::examples::{GUIDES, README};
 use crate::shell::{ctl, rows};
 
 #[test]

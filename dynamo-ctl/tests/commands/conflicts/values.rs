@@ -7,7 +7,7 @@ use dynamo_testkit::Lab;
 use dynamo_testkit::values::{Conflict, Values};
 
 use super::{Contents, assert_contents, export, import, one_node, script};
-use crate::examples::GUIDES;
+use crate::docs::examples::GUIDES;
 use crate::shell::ctl;
 
 /// Compares JSON with a parser other than ours, which keeps all digits and duplicate fields.

@@ -4,7 +4,7 @@ use dynamo_ctl::manual::TYPES;
 use dynamo_testkit::Lab;
 use dynamo_testkit::transcript::steps;
 
-use crate::examples::run_in_order;
+use crate::docs::examples::run_in_order;
 
 #[test]
 fn the_examples_of_the_page_print_what_it_shows() {

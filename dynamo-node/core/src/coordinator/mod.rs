@@ -50,8 +50,8 @@ use std::collections::BTreeSet;
 use dynamo_types::error::{BusyCause, Failure};
 use dynamo_types::id::NodeId;
 use dynamo_types::level::Durability;
+use dynamo_types::wire::observed::slowlog::Timing;
 use dynamo_types::wire::rpc::Answer;
-use dynamo_types::wire::slowlog::Timing;
 
 use crate::collections::in_flight::InFlight;
 use crate::context::{Caller, Context, Mark};

@@ -5,8 +5,8 @@
 
 use dynamo_types::error::Failure;
 use dynamo_types::id::NodeId;
+use dynamo_types::wire::observed::slowlog::Timing;
 use dynamo_types::wire::rpc::{Answer, Response};
-use dynamo_types::wire::slowlog::Timing;
 
 use super::Event;
 use crate::context::{Context, Mark};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_types::id::BucketId;
-use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::observed::background::BackgroundSettings;
 use dynamo_types::wire::options::BucketOptions;
 use dynamo_types::wire::settings::{BucketConfig, ClusterConfig};
 use dynamo_types::wire::types::CollectionLimits;

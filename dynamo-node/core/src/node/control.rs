@@ -2,9 +2,9 @@
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::admin::Done;
-use dynamo_types::wire::background::BackgroundStatus;
 use dynamo_types::wire::control::{Command, Query};
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::background::BackgroundStatus;
 use dynamo_types::wire::plan::Author;
 
 use super::{Node, cx, metadata_view, view};

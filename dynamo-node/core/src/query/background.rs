@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::token::PartitionId;
-use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 use dynamo_types::wire::cluster::Phase;
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::background::{BackgroundStatus, Job, JobKind, Limit};
 use dynamo_types::wire::operation::TransferStage;
 use dynamo_types::wire::repair::{Task, TaskKind};
 

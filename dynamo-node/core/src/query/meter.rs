@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use dynamo_types::wire::background::{Job, JobKind, Limit};
+use dynamo_types::wire::observed::background::{Job, JobKind, Limit};
 
 use crate::time::Instant;
 

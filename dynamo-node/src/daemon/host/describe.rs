@@ -6,7 +6,7 @@ use std::path::Path;
 use dynamo_cli::sandbox::is_service;
 use dynamo_files::host_name;
 use dynamo_transport::Identity;
-use dynamo_types::wire::vitals::Machine;
+use dynamo_types::wire::observed::vitals::Machine;
 
 use crate::config::Config;
 use crate::observe::process;

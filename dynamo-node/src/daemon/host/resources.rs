@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use dynamo_types::wire::checkup::HostProblem;
+use dynamo_types::wire::observed::checkup::HostProblem;
 
 use super::mounts::Mounts;
 use crate::config::Config;

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::codec::{Error, Prefix};
 use super::contexts::Contexts;
-use super::watch::Watch;
+use super::multi::watch::Watch;
 use crate::gateway::GatewayConfig;
 use crate::gateway::access::{Access, Caller};
 use crate::gateway::backend::{Backend, Bucket, Found, TIMEOUT};

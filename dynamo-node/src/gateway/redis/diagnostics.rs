@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
-use dynamo_types::wire::clients::Port;
-use dynamo_types::wire::slowlog::{SlowLogQuery, SlowRequest};
+use dynamo_types::wire::observed::clients::Port;
+use dynamo_types::wire::observed::slowlog::{SlowLogQuery, SlowRequest};
 use dynamo_types::wire::types::Collection;
 
 use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
-use dynamo_types::wire::clients::{Port, PortStats, Traffic};
+use dynamo_types::wire::observed::clients::{Port, PortStats, Traffic};
 
 use super::codec::Reply;
 use super::database::Database;

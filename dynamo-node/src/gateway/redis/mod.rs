@@ -20,7 +20,6 @@
 
 mod accounting;
 mod call;
-mod check;
 mod codec;
 mod collections;
 mod connection;
@@ -29,8 +28,6 @@ mod database;
 mod decoder;
 mod diagnostics;
 mod error;
-mod eval;
-mod exec;
 mod expiry;
 mod failover;
 mod flush;
@@ -40,13 +37,13 @@ mod info;
 mod inline;
 mod keyspace;
 mod lua;
-mod optimistic;
+mod multi;
 mod order;
 mod reads;
 mod rename;
 mod route;
 mod scope;
-mod scripts;
+mod scripting;
 mod sentinel;
 mod server;
 mod session;
@@ -54,13 +51,10 @@ mod size;
 mod strings;
 mod table;
 mod task;
-mod transaction;
-mod watch;
-mod workers;
 
 pub(super) use self::connection::serve;
 pub(super) use self::failover::seek_relief;
-pub(super) use self::scripts::Scripts;
+pub(super) use self::scripting::scripts::Scripts;
 use super::memory::CONCURRENCY_MAX;
 
 pub(super) fn command_count() -> usize {

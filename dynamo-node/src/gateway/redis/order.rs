@@ -5,10 +5,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::decoder::Request;
-use super::eval::Eval;
+use super::multi::watch::Watch;
+use super::scripting::eval::Eval;
 use super::session::Session;
 use super::table::Run;
-use super::watch::Watch;
 use crate::gateway::access::Access;
 use crate::gateway::memory::Claim;
 

@@ -13,7 +13,7 @@ use dynamo_types::wire::update::{Contents, Operation, Output, SetCondition, Upda
 use super::call::{Call, Combine};
 use super::codec::{Error, Outcome};
 use super::database::{Database, exists};
-use super::transaction::abort_at_limit;
+use super::multi::transaction::abort_at_limit;
 use crate::gateway::backend::Bucket;
 
 /// The consistency that an update requires.

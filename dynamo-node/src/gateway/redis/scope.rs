@@ -7,9 +7,9 @@ use dynamo_types::wire::update::Operation;
 
 use super::codec::Error;
 use super::database::{Database, parse_key};
-use super::eval;
+use super::multi::watch::Target;
+use super::scripting::eval;
 use super::table::{Command, Run};
-use super::watch::Target;
 
 /// What the commands of a transaction touch.
 pub(super) struct Scope {

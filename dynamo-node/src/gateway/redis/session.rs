@@ -14,12 +14,12 @@ use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
 use super::database::{Database, parse_key};
 use super::decoder::Request;
 use super::diagnostics::{client_info, client_list};
-use super::eval::Eval;
+use super::multi::transaction::{Transaction, discarded};
+use super::multi::watch::Watch;
+use super::scripting::eval::Eval;
 use super::server::REDIS_VERSION;
 use super::table::{Command, Run};
 use super::task::Work;
-use super::transaction::{Transaction, discarded};
-use super::watch::Watch;
 use crate::gateway::access::Caller;
 use crate::gateway::backend::Backend;
 

@@ -16,7 +16,8 @@ use super::database::{Database, parse_key};
 use super::expiry::{self, Unit};
 use super::session::Session;
 use super::{
-    check, diagnostics, eval, flush, info, keyspace, rename, scripts, sentinel, server, size, strings, watch,
+    diagnostics, flush, info, keyspace, multi::check, multi::watch, rename, scripting::eval,
+    scripting::scripts, sentinel, server, size, strings,
 };
 use crate::gateway::access::Access::{self, Read, Write};
 use crate::gateway::memory::Claim;

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use dynamo_types::error::ErrorCode;
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::key::Key;
-use dynamo_types::wire::evidence::{Ending, SampledRequest};
+use dynamo_types::wire::observed::evidence::{Ending, SampledRequest};
+use dynamo_types::wire::observed::slowlog::{SlowRequest, Timing};
 use dynamo_types::wire::service::TARGET_US;
-use dynamo_types::wire::slowlog::{SlowRequest, Timing};
 
 use super::key_sample::truncated;
 use super::{Meter, RequestKind, work};

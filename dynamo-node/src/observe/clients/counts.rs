@@ -1,7 +1,7 @@
 //! Fixed-size traffic counters and latency histogram.
 
 use dynamo_types::id::BucketId;
-use dynamo_types::wire::clients::Traffic;
+use dynamo_types::wire::observed::clients::Traffic;
 use dynamo_types::wire::telemetry::Histogram;
 
 use super::window::Sum;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use dynamo_types::id::BucketId;
 use dynamo_types::token::Token;
 use dynamo_types::wire::balance::KeyTraffic;
-use dynamo_types::wire::clients::ClientId;
+use dynamo_types::wire::observed::clients::ClientId;
 
 use super::{Clients, lock};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_types::error::ErrorCode;
 use dynamo_types::id::Name;
-use dynamo_types::wire::clients::{ClientId, Credential, Port, Traffic};
+use dynamo_types::wire::observed::clients::{ClientId, Credential, Port, Traffic};
 
 use super::counts::Counts;
 use super::service::ServiceLog;

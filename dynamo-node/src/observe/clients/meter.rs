@@ -10,7 +10,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use dynamo_types::error::ErrorCode;
 use dynamo_types::id::{BucketId, Name};
-use dynamo_types::wire::clients::{ClientId, Credential, Port};
+use dynamo_types::wire::observed::clients::{ClientId, Credential, Port};
 use dynamo_types::wire::service::ServiceReport;
 
 use super::counts::Counts;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_types::wire::clients::{Credential, PortStats, Traffic};
+use dynamo_types::wire::observed::clients::{Credential, PortStats, Traffic};
 
 use super::{Clients, lock};
 use crate::observe::prometheus::Page;

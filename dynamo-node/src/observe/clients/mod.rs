@@ -49,7 +49,7 @@ use std::time::{Duration, Instant};
 use dynamo_core::metadata::ClusterMetadata;
 use dynamo_types::error::ErrorCode;
 use dynamo_types::id::{BucketId, Name};
-use dynamo_types::wire::clients::{Credential, Port};
+use dynamo_types::wire::observed::clients::{Credential, Port};
 use tokio::sync::watch;
 
 pub(crate) use self::command::{Command, Steps};

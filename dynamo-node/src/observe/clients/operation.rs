@@ -7,9 +7,9 @@ use dynamo_types::error::{ErrorCode, Failure};
 use dynamo_types::id::BucketId;
 use dynamo_types::key::{Key, Value};
 use dynamo_types::token::Token;
-use dynamo_types::wire::clients::Port;
+use dynamo_types::wire::observed::clients::Port;
+use dynamo_types::wire::observed::slowlog::Timing;
 use dynamo_types::wire::rpc::{Answer, Verb};
-use dynamo_types::wire::slowlog::Timing;
 
 use super::key_sample::{Sampled, is_sampled, truncated};
 use super::{Command, ErrorKey, Meter, RequestKind, Steps, work};

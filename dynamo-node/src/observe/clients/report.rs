@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_types::wire::clients::{
+use dynamo_types::wire::observed::clients::{
     ClientErrors, ClientId, ClientStats, ClientsReport, Occurrences, Port, PortStats, Traffic,
 };
 

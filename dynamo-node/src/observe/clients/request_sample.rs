@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use dynamo_types::wire::evidence::{Ending, SampledRequest};
+use dynamo_types::wire::observed::evidence::{Ending, SampledRequest};
 
 use super::lock;
 

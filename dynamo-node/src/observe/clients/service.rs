@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use dynamo_types::error::ErrorCode;
-use dynamo_types::wire::evidence::Evidence;
+use dynamo_types::wire::observed::evidence::Evidence;
 use dynamo_types::wire::service::{Outcomes, PRESENT_SECONDS, ServiceReport, TARGET_US, WINDOW_SECONDS};
 use dynamo_types::wire::telemetry::Resolution;
 

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
-use dynamo_types::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
+use dynamo_types::wire::observed::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
 
 use super::lock;
 

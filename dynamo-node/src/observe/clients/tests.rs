@@ -1,7 +1,7 @@
 use std::net::Ipv4Addr;
 use std::num::NonZeroU32;
 
-use dynamo_types::wire::slowlog::{SlowLogQuery, SlowRequest};
+use dynamo_types::wire::observed::slowlog::{SlowLogQuery, SlowRequest};
 
 use super::counts::Counts;
 use super::window::{RECENT, Window};

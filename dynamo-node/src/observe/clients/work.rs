@@ -5,9 +5,9 @@
 
 use dynamo_types::error::ErrorCode;
 use dynamo_types::key::Value;
-use dynamo_types::wire::clients::Traffic;
+use dynamo_types::wire::observed::clients::Traffic;
+use dynamo_types::wire::observed::slowlog::Timing;
 use dynamo_types::wire::rpc::Answer;
-use dynamo_types::wire::slowlog::Timing;
 use dynamo_types::wire::update::Contents;
 
 /// Parsing and answering, even if the request is refused.

@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, VecDeque};
 use dynamo_core::durable::Recovery;
 use dynamo_core::time::Now;
 use dynamo_types::id::{Boot, NodeId};
-use dynamo_types::wire::checkup::{ReceivedStartFailure, StartFailure};
 use dynamo_types::wire::node::{NodeReport, PeerLink};
-use dynamo_types::wire::status::Liveness;
-use dynamo_types::wire::vitals::{
+use dynamo_types::wire::observed::checkup::{ReceivedStartFailure, StartFailure};
+use dynamo_types::wire::observed::vitals::{
     Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals,
 };
+use dynamo_types::wire::status::Liveness;
 
 use self::outages::Outages;
 use self::siblings::SiblingScan;

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use super::failed_sync::preloaded_library;
+use super::faults::failed_sync::preloaded_library;
 use super::{CLUSTER, NODE, fresh_dir, one_by_one, unlimited};
 use crate::store::Store;
 

@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use byteview::ByteView;
 use dynamo_types::level::Durability;
 
-use super::failed_sync::run_on_simulated_disk;
+use super::faults::failed_sync::run_on_simulated_disk;
 use super::sweeping::fill;
 use super::{Fixture, await_condition, fresh_dir, open, row, unlimited};
 use crate::store::StoreConfig;

@@ -13,7 +13,7 @@ use dynamo_core::store::{
 use dynamo_types::token::PartitionId;
 
 use super::against_model::query;
-use super::corrupt_blocks::keys;
+use super::faults::corrupt_blocks::keys;
 use super::model::Model;
 use super::script::Script;
 use super::sweeping::op;

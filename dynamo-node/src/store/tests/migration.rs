@@ -10,7 +10,7 @@ use dynamo_types::level::Durability;
 use dynamo_types::token::Token;
 use dynamo_types::wire::Protocol;
 
-use super::corrupt_blocks::keys;
+use super::faults::corrupt_blocks::keys;
 use super::sweeping::fill;
 use super::writing::persisted;
 use super::{CLUSTER, Fixture, NODE, fresh_dir, open, unlimited};

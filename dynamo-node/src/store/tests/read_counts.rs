@@ -7,7 +7,7 @@ use dynamo_core::record::row::Row;
 use dynamo_core::store::{Found, HintBody, OpKind, Raise, StoreOp, StoreQuery, Sweep, Ticket};
 use dynamo_types::id::NodeId;
 
-use super::corrupt_blocks::keys;
+use super::faults::corrupt_blocks::keys;
 use super::model::partitions;
 use super::script::Script;
 use super::sweeping::{fill, op};

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use dynamo_core::record::row::Row;
 use dynamo_core::store::{OpKind, StoreOp};
 
-use super::corrupt_blocks::keys;
+use super::faults::corrupt_blocks::keys;
 use super::script::Script;
 use super::sweeping::{fill, op};
 use super::{await_condition, fresh_dir, open, unlimited};

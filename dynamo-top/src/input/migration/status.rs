@@ -7,10 +7,10 @@ use dynamo_types::id::NodeId;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::control::Report;
 use dynamo_types::wire::node::{NodeReport, PeerLink, PurgeBlocker};
+use dynamo_types::wire::observed::vitals::Vitals;
 use dynamo_types::wire::protocol::InfoSince;
 use dynamo_types::wire::repair::{Comparison, Reaping};
 use dynamo_types::wire::status::{Counters, DrainStatus, Liveness, StoreStatus, Whoami};
-use dynamo_types::wire::vitals::Vitals;
 use serde::Deserialize;
 
 use crate::input::poller::Response;

@@ -3,7 +3,7 @@
 use dynamo_top::app::App;
 use dynamo_top::input::poller::Response;
 use dynamo_types::wire::control::Report;
-use dynamo_types::wire::evidence::{Evidence, Reading};
+use dynamo_types::wire::observed::evidence::{Evidence, Reading};
 
 use super::reports::{busy, press, replay};
 use crate::fixture::{START_MS, address, screen_of};

@@ -449,7 +449,7 @@ fn slow_writes_miss_the_objective() {
 
 #[test]
 fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
-    use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
+    use dynamo_types::wire::observed::background::{BackgroundStatus, Job, JobKind, Limit};
 
     let mut job = Job::new(JobKind::Rebuild, 12);
     job.records_per_second = Some(900);

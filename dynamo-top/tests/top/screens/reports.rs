@@ -10,14 +10,14 @@ use dynamo_top::tui::pane::Pane;
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::key::Key;
 use dynamo_types::wire::Protocol;
-use dynamo_types::wire::clients::{
-    ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port, PortStats,
-};
 use dynamo_types::wire::conditional::ConditionalReport;
 use dynamo_types::wire::control::Report;
 use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::observed::clients::{
+    ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port, PortStats,
+};
+use dynamo_types::wire::observed::slowlog::{SlowLogPage, SlowRequest};
 use dynamo_types::wire::options::BucketOptions;
-use dynamo_types::wire::slowlog::{SlowLogPage, SlowRequest};
 use dynamo_types::wire::telemetry::Histogram;
 use dynamo_types::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
 

@@ -13,7 +13,7 @@ use std::fmt;
 use dynamo_types::id::Name;
 use dynamo_types::shell::printable;
 use dynamo_types::wire::cluster::NodeView;
-use dynamo_types::wire::evidence::{Ending, Evidence};
+use dynamo_types::wire::observed::evidence::{Ending, Evidence};
 use dynamo_types::wire::service::{Outcomes, ServiceReport};
 
 use self::nodes::{Comparison, Figure};

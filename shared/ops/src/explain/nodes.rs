@@ -2,7 +2,7 @@
 
 use dynamo_types::id::Name;
 use dynamo_types::shell::printable;
-use dynamo_types::wire::evidence::{READING_SECONDS, Reading};
+use dynamo_types::wire::observed::evidence::{READING_SECONDS, Reading};
 
 use super::{Cause, Witness};
 use crate::format::{abbreviate, ms, size, time};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use dynamo_types::id::Name;
-use dynamo_types::wire::clients::ClientId;
-use dynamo_types::wire::evidence::{Ending, SampledRequest};
+use dynamo_types::wire::observed::clients::ClientId;
+use dynamo_types::wire::observed::evidence::{Ending, SampledRequest};
 
 use super::Witness;
 use crate::format::size;

@@ -1,5 +1,5 @@
-use dynamo_types::wire::clients::{ClientId, Credential, Port};
-use dynamo_types::wire::evidence::{Reading, SampledRequest};
+use dynamo_types::wire::observed::clients::{ClientId, Credential, Port};
+use dynamo_types::wire::observed::evidence::{Reading, SampledRequest};
 
 use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_types::wire::background::{BackgroundStatus, Job, JobKind, Limit};
+use dynamo_types::wire::observed::background::{BackgroundStatus, Job, JobKind, Limit};
 use serde::{Deserialize, Serialize};
 
 use crate::format::{count, ms, size, time};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::checkup::{RepeatedWarning, StartCheck};
-use dynamo_types::wire::clients::Port;
+use dynamo_types::wire::observed::checkup::{RepeatedWarning, StartCheck};
+use dynamo_types::wire::observed::clients::Port;
 
 use super::action::Action;
 use super::background::Activity;

@@ -2,7 +2,7 @@
 
 use dynamo_types::id::Name;
 use dynamo_types::shell::printable;
-use dynamo_types::wire::vitals::Machine;
+use dynamo_types::wire::observed::vitals::Machine;
 
 use super::{Check, ClusterSnapshot, Member, Risk, Step};
 

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use dynamo_types::id::Name;
 use dynamo_types::wire::cluster::Revoked;
 use dynamo_types::wire::node::ValidityPeriod;
+use dynamo_types::wire::observed::vitals::{DiskReading, Machine};
 use dynamo_types::wire::telemetry::Sample;
-use dynamo_types::wire::vitals::{DiskReading, Machine};
 
 /// Information about a member from its peers and its earlier responses.
 #[derive(Debug, Clone, Default)]

@@ -10,7 +10,7 @@ use dynamo_transport::Identity;
 use dynamo_transport::authority::AuthorityInfo;
 use dynamo_types::id::{Name, NodeId};
 use dynamo_types::wire::node::ValidityPeriod;
-use dynamo_types::wire::vitals::CertificateSummary;
+use dynamo_types::wire::observed::vitals::CertificateSummary;
 
 use super::{AuthorityFacts, CertificateFacts, Viewpoint};
 

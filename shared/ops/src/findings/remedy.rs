@@ -1,7 +1,7 @@
 //! The commands that fix a finding, and whether a tool may run them.
 
 use dynamo_types::shell::{printable, quoted};
-use dynamo_types::wire::vitals::Machine;
+use dynamo_types::wire::observed::vitals::Machine;
 
 use super::viewpoint::Viewpoint;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use dynamo_types::id::NodeId;
 use dynamo_types::shell::quoted;
-use dynamo_types::wire::vitals::CertificateSummary;
+use dynamo_types::wire::observed::vitals::CertificateSummary;
 
 use super::facts::{AuthorityFacts, CertificateFacts};
 use crate::peer_cache::LastSeen;

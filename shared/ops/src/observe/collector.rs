@@ -9,9 +9,9 @@ use dynamo_types::id::NodeId;
 use dynamo_types::map::ClusterMap;
 use dynamo_types::wire::cluster::{ClusterView, RingView, Status};
 use dynamo_types::wire::control::{Query, Report};
+use dynamo_types::wire::observed::vitals::CertificateSummary;
 use dynamo_types::wire::service::WINDOW_SECONDS;
 use dynamo_types::wire::usage::UsageReport;
-use dynamo_types::wire::vitals::CertificateSummary;
 
 use super::source::{Dated, Source};
 use crate::findings::snapshot::Offset;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::node::PeerLink;
+use dynamo_types::wire::observed::vitals::EpisodeKind;
 use dynamo_types::wire::status::Liveness;
-use dynamo_types::wire::vitals::EpisodeKind;
 
 use super::source::{Silence, Source};
 use crate::findings::Observed;

@@ -4,18 +4,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use dynamo_types::id::NodeId;
-use dynamo_types::wire::background::BackgroundStatus;
-use dynamo_types::wire::clients::ClientsReport;
 use dynamo_types::wire::conditional::ConditionalReport;
 use dynamo_types::wire::control::Report;
-use dynamo_types::wire::evidence::Evidence;
 use dynamo_types::wire::node::{NodeReport, PeerLink};
+use dynamo_types::wire::observed::background::BackgroundStatus;
+use dynamo_types::wire::observed::clients::ClientsReport;
+use dynamo_types::wire::observed::evidence::Evidence;
+use dynamo_types::wire::observed::vitals::{CertificateSummary, DiskReading, Machine};
 use dynamo_types::wire::repair::RepairStatus;
 use dynamo_types::wire::replication::ReplicationReport;
 use dynamo_types::wire::service::ServiceReport;
 use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::telemetry::{Histogram, Page, Resolution, Sample, StateSample};
-use dynamo_types::wire::vitals::{CertificateSummary, DiskReading, Machine};
 
 use super::clock;
 use crate::findings::facts::{DiskTrend, Recent};

@@ -9,9 +9,9 @@ use dynamo_types::error::Failure;
 use dynamo_types::wire::cluster::{NodeView, Status};
 use dynamo_types::wire::control::{Query, Report};
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::vitals::CertificateSummary;
 use dynamo_types::wire::status::Liveness;
 use dynamo_types::wire::telemetry::{Resolution, Start};
-use dynamo_types::wire::vitals::CertificateSummary;
 use futures_util::future::join_all;
 
 use super::collector::{CLUSTER_DETAILS, MEMBER_DETAILS, SERVICE};

@@ -184,7 +184,7 @@ pub struct Response {
     /// The cluster's time as the node estimates it, in Unix milliseconds.
     pub wall_ms: Option<u64>,
     /// The coordinator's latency breakdown. Sent only between nodes.
-    pub timing: Option<super::slowlog::Timing>,
+    pub timing: Option<super::observed::slowlog::Timing>,
     /// The round-trip time from the node to its farthest peer in milliseconds, or 0 if that is below [`FAR_RTT_US`].
     pub farthest_rtt_ms: u32,
     /// Whether the error will outlast a prompt retry on this node.

@@ -13,7 +13,7 @@ use std::fmt::{self, Write};
 
 use dynamo_types::id::{ClusterId, Name, NodeId};
 use dynamo_types::wire::Plane;
-use dynamo_types::wire::vitals::CertificateSummary;
+use dynamo_types::wire::observed::vitals::CertificateSummary;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::{Client, ClientError, GetOptions, PutOptions};
-use dynamo_types::wire::clients::{Credential, Port};
+use dynamo_types::wire::observed::clients::{Credential, Port};
 use dynamo_types::wire::scan::RecordScan;
 use serde::Deserialize;
 

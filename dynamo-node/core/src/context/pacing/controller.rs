@@ -2,7 +2,7 @@
 //!
 //! The share rises by a constant while the p99 meets the objective, and halves when it does not.
 
-use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::observed::background::BackgroundSettings;
 
 use super::latencies::Latencies;
 use crate::time::Instant;

@@ -15,7 +15,7 @@ mod latencies;
 
 use std::collections::VecDeque;
 
-use dynamo_types::wire::background::BackgroundSettings;
+use dynamo_types::wire::observed::background::BackgroundSettings;
 
 use crate::interface::effect::{Effect, Effects};
 use crate::store::{StoreOp, StoreQuery, Ticket};

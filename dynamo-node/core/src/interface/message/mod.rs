@@ -18,9 +18,9 @@ use dynamo_types::id::{Boot, Name, NodeId, RequestId};
 use dynamo_types::level::Durability;
 use dynamo_types::token::PartitionId;
 use dynamo_types::wire::cluster::Program;
+use dynamo_types::wire::observed::vitals::Machine;
 use dynamo_types::wire::protocol::{DemandSince, InfoSince, MessageSince, Protocol};
 use dynamo_types::wire::rpc::{Request, Response};
-use dynamo_types::wire::vitals::Machine;
 use serde::{Deserialize, Serialize};
 
 use crate::durable::SyncPoint;

@@ -3,10 +3,10 @@
 
 use std::cmp::Reverse;
 
-use dynamo_types::wire::checkup::ReceivedStartFailure;
 use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::observed::checkup::ReceivedStartFailure;
+use dynamo_types::wire::observed::vitals::LastWords;
 use dynamo_types::wire::status::Liveness;
-use dynamo_types::wire::vitals::LastWords;
 
 use super::quorums;
 use crate::findings::renewal::Renewal;

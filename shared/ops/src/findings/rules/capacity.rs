@@ -1,7 +1,7 @@
 //! Findings about file descriptors, connection limits and bucket quotas.
 
-use dynamo_types::wire::clients::{ClientsReport, Port, PortStats};
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::clients::{ClientsReport, Port, PortStats};
 use dynamo_types::wire::usage::BucketUsage;
 
 use super::reaches;

@@ -181,7 +181,7 @@ fn expires_with_ca(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -
 #[cfg(test)]
 mod tests {
     use dynamo_types::wire::cluster::Status;
-    use dynamo_types::wire::vitals::Machine;
+    use dynamo_types::wire::observed::vitals::Machine;
 
     use super::*;
     use crate::findings::sample::{NOON_MS, healthy, none, only};

@@ -7,7 +7,7 @@ use dynamo_types::wire::node::PurgeBlocker;
 use dynamo_types::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
 use dynamo_types::wire::status::Liveness;
 
-use super::{integrity, sibling_limit, site_lag};
+use super::{integrity, network::site_lag, sibling_limit};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Risk, Severity};
 use crate::format::{SHOWN_MAX, abbreviate, count, time};
 

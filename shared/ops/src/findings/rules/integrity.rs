@@ -1,7 +1,7 @@
 //! Findings about missing store files, corruption and data loss.
 
+use dynamo_types::wire::observed::vitals::EpisodeKind;
 use dynamo_types::wire::risk::AcceptedRisk;
-use dynamo_types::wire::vitals::EpisodeKind;
 
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity, loss_risk};
 use crate::format::{abbreviate, count, time};

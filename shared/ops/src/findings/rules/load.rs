@@ -7,10 +7,10 @@ use dynamo_types::id::NodeId;
 use dynamo_types::shell::quoted;
 use dynamo_types::token::Token;
 use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::observed::vitals::{EpisodeKind, Machine};
 use dynamo_types::wire::telemetry::{Histogram, HotKey, OperationSample, RANGES, range_of};
-use dynamo_types::wire::vitals::{EpisodeKind, Machine};
 
-use super::{outliers, slow_replicas};
+use super::{latency::outliers, latency::slow_replicas};
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity};
 use crate::format::{abbreviate, key_argument, ms, size, time};

@@ -1,8 +1,8 @@
 //! Findings about trouble that has no rule of its own: failing operations, and log messages that keep repeating.
 
 use dynamo_types::id::Name;
-use dynamo_types::wire::checkup::RepeatedWarning;
 use dynamo_types::wire::node::{FailingOperation, NodeReport};
+use dynamo_types::wire::observed::checkup::RepeatedWarning;
 
 use crate::findings::checkup::Checkup;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};

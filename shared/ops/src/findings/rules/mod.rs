@@ -11,20 +11,16 @@ pub(super) mod clock_skew;
 pub mod clocks;
 mod collection_limit;
 mod data;
-mod explanations;
-mod gateways;
 mod hosts;
 mod integrity;
-mod links;
+mod latency;
 mod load;
 mod logs;
-mod measured_link;
+mod network;
 mod next_start;
 mod nodes;
 mod outages;
-mod outliers;
 mod past;
-mod paths;
 mod quorums;
 mod recovery;
 mod releases;
@@ -32,10 +28,6 @@ mod replication;
 mod requests;
 pub(super) mod restart;
 mod sibling_limit;
-mod site_lag;
-mod slow_clients;
-mod slow_replicas;
-mod target;
 #[cfg(test)]
 mod tests;
 mod unanswered;
@@ -48,8 +40,8 @@ use super::{ClusterSnapshot, Diagnosis, causes};
 /// Findings of equal severity keep this order. A rule can read and amend the findings of those before it.
 const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     absence::run_checks,
-    paths::run_checks,
-    links::run_checks,
+    network::paths::run_checks,
+    network::links::run_checks,
     capacity::run_checks,
     nodes::run_checks,
     integrity::losses,
@@ -60,10 +52,10 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     requests::errors,
     outages::run_checks,
     load::run_checks,
-    site_lag::run_checks,
-    slow_clients::run_checks,
-    target::run_checks,
-    explanations::run_checks,
+    network::site_lag::run_checks,
+    latency::slow_clients::run_checks,
+    latency::target::run_checks,
+    latency::explanations::run_checks,
     certificates::run_checks,
     authorities::run_checks,
     releases::run_checks,
@@ -95,7 +87,7 @@ impl ClusterSnapshot {
             next_start::run_checks,
             logs::run_checks,
             unanswered::run_checks,
-            gateways::run_checks,
+            network::gateways::run_checks,
             recovery::run_checks,
         ] {
             rule(self, checkup, &mut findings);

@@ -1,8 +1,8 @@
 //! Findings about a node's next start: whether it would fail, and which settings it would change.
 
 use dynamo_types::id::Name;
-use dynamo_types::wire::checkup::StartCheck;
 use dynamo_types::wire::node::NodeReport;
+use dynamo_types::wire::observed::checkup::StartCheck;
 
 use super::logs::failing;
 use crate::findings::checkup::Checkup;

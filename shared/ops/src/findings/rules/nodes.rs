@@ -3,8 +3,8 @@
 use dynamo_types::id::Name;
 use dynamo_types::shell::quoted;
 use dynamo_types::wire::cluster::Status;
+use dynamo_types::wire::observed::vitals::{EpisodeKind, Loss};
 use dynamo_types::wire::status::Liveness;
-use dynamo_types::wire::vitals::{EpisodeKind, Loss};
 
 use super::integrity;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity, renewal};

@@ -3,9 +3,9 @@
 
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::node::{OutageKind, PeerLink};
-use dynamo_types::wire::vitals::EpisodeKind;
+use dynamo_types::wire::observed::vitals::EpisodeKind;
 
-use super::measured_link::distinct_pairs;
+use super::network::measured_link::distinct_pairs;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Severity};
 use crate::format::{abbreviate, time};
 

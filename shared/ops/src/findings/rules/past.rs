@@ -1,7 +1,7 @@
 //! Resolved findings, which stay visible for the `recent` threshold.
 
 use dynamo_types::wire::node::OutageKind;
-use dynamo_types::wire::vitals::{Episode, EpisodeKind};
+use dynamo_types::wire::observed::vitals::{Episode, EpisodeKind};
 
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
 use crate::format::time;

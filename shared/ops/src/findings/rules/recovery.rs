@@ -1,6 +1,6 @@
 //! Adds to each finding the background work that cures it, and whatever holds that work up.
 
-use dynamo_types::wire::background::{JobKind, Limit};
+use dynamo_types::wire::observed::background::{JobKind, Limit};
 use dynamo_types::wire::status::Liveness;
 
 use crate::findings::background::Activity;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use dynamo_types::error::ErrorCode;
 use dynamo_types::id::Name;
-use dynamo_types::wire::clients::{ClientErrors, Credential, Port};
+use dynamo_types::wire::observed::clients::{ClientErrors, Credential, Port};
 
 use super::reaches;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};

@@ -1,7 +1,7 @@
 //! Keeps a planned restart from failing `doctor`. `status` and `health` still fail, because scripts wait on them.
 
+use dynamo_types::wire::observed::vitals::{EpisodeKind, LastWords};
 use dynamo_types::wire::status::Liveness;
-use dynamo_types::wire::vitals::{EpisodeKind, LastWords};
 
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
 
@@ -67,7 +67,7 @@ fn is_restarting(snapshot: &ClusterSnapshot, node: &Member) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_types::wire::vitals::{Episode, Machine};
+    use dynamo_types::wire::observed::vitals::{Episode, Machine};
 
     use super::*;
     use crate::findings::sample::{NOON_MS, healthy, kill_node, report_mut};

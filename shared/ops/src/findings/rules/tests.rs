@@ -3,9 +3,11 @@
 use dynamo_types::id::{BucketId, NodeId};
 use dynamo_types::quorum::Quorum;
 use dynamo_types::token::Token;
-use dynamo_types::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
 use dynamo_types::wire::cluster::Status;
 use dynamo_types::wire::node::{BackupRecord, Outage, OutageKind, PeerLink};
+use dynamo_types::wire::observed::clients::{
+    ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port,
+};
 use dynamo_types::wire::replication::{ReplicasChange, ReplicationReport};
 use dynamo_types::wire::telemetry::{Histogram, HotKey, RangeSample};
 

@@ -20,7 +20,7 @@ use dynamo_types::id::BucketId;
 use dynamo_types::key::Key;
 use dynamo_types::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictsAsked};
 use dynamo_types::wire::control::{Query, Report};
-use dynamo_types::wire::slowlog::SlowLogQuery;
+use dynamo_types::wire::observed::slowlog::SlowLogQuery;
 use dynamo_types::wire::telemetry::{Resolution, Since, Start};
 
 use super::collector::{CLUSTER_DETAILS, Collector, MEMBER_DETAILS, SERVICE};

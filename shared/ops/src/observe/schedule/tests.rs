@@ -1,7 +1,7 @@
 use dynamo_types::id::{Boot, NodeId};
 use dynamo_types::wire::audit::AuditLine;
 use dynamo_types::wire::node::NodeReport;
-use dynamo_types::wire::slowlog::SlowLogPage;
+use dynamo_types::wire::observed::slowlog::SlowLogPage;
 use dynamo_types::wire::telemetry::{Cursor, Packed, Page, Sample};
 
 use super::*;

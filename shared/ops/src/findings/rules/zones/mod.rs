@@ -6,8 +6,8 @@ mod sides;
 #[cfg(test)]
 mod tests;
 
+use dynamo_types::wire::observed::vitals::LastWords;
 use dynamo_types::wire::rpc::FAR_RTT_US;
-use dynamo_types::wire::vitals::LastWords;
 
 use self::service::Service;
 pub(in crate::findings) use self::sides::isolated;
