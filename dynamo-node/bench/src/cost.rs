@@ -88,6 +88,12 @@ impl Cost {
     }
 }
 
+/// The CPU of the programs that this process has run to their end.
+pub(crate) fn reaped_cpu() -> Duration {
+    let ticks = Stat::from_file("/proc/self/stat").map_or(0, |stat| stat.cutime + stat.cstime);
+    Duration::from_millis(10 * ticks.unsigned_abs())
+}
+
 /// The largest resident set size that a process has had.
 pub(crate) fn peak_memory_bytes(pid: u32) -> std::io::Result<u64> {
     let status = Status::from_file(format!("/proc/{pid}/status")).map_err(std::io::Error::other)?;

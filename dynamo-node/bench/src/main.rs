@@ -16,6 +16,7 @@
 //! | `report` | the result tables |
 //! | `rounds` | short turns of single workloads |
 //! | `ycsb/` | sustained mixed workloads on large stores |
+//! | `features/` | every feature, relative to a plain get or put |
 //! | `compare` | repeated runs of two builds |
 //! | `scenario/` | recovery, growth, slow disks, impaired nodes and local quorums |
 //! | `wide_area/` | a separate run on three distant zones |
@@ -26,6 +27,7 @@
 mod compare;
 mod cost;
 mod data;
+mod features;
 mod load;
 mod options;
 mod report;
@@ -73,6 +75,11 @@ enum Command {
     /// Prints throughput, CPU and disk writes including compaction, and the latency of reads and writes at fixed
     /// rates. Stalls of over 50 ms are compared with a separate process that syncs to the same disk.
     Ycsb(ycsb::Options),
+    /// Measure every feature through each interface, on a small input and on one ten times as large.
+    ///
+    /// One client sends one request at a time. Prints its time and the CPU of all servers and tools, relative to a plain get
+    /// or put and to Redis or etcd. The worst gap comes first.
+    Features(features::Options),
     /// Print the CPU per operation of one dynamo-node divided by that of another, over several runs.
     Compare(compare::Options),
     /// Measure recovery and bulk work on three nodes, with JSON values of about 1 KiB.
@@ -111,6 +118,7 @@ fn main() -> ExitCode {
     let cli = Cli::parse();
     let ended = match cli.command {
         Some(Command::Ycsb(options)) => run(ycsb::measure(&options)),
+        Some(Command::Features(options)) => run(features::measure(&options)),
         Some(Command::Compare(options)) => run(compare::measure(&options)),
         Some(Command::Recovery(options)) => run(recovery::measure(&options)),
         Some(Command::WideArea(options)) => run(wide_area::measure(&options)),

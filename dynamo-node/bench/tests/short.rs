@@ -23,6 +23,23 @@ fn the_store_runs_all_workloads() {
 }
 
 #[test]
+fn every_feature_runs_at_both_sizes() {
+    let lab = Lab::new();
+    let programs = ["dynamo-node", "dynamo-ctl", "dynamo-top"].map(|name| lab.bin(name));
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
+    bench.args("features --keys 20 --duration 10ms --seed 1".split(' '));
+    bench.arg("--programs").arg(programs[0].parent().unwrap()).arg("--dir").arg(lab.path());
+    let output = bench.output().unwrap();
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{}\n{stdout}", String::from_utf8_lossy(&output.stderr));
+    let rows = |size: &str| stdout.lines().filter(|line| line.contains(size)).count();
+    assert_eq!(rows("| small |"), rows("| large |"), "{stdout}");
+    for interface in ["Rust", "HTTP", "HTTPS", "Redis", "Redis with TLS", "shell"] {
+        assert!(stdout.contains(&format!("| {interface}: ")), "{stdout}");
+    }
+}
+
+#[test]
 fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));

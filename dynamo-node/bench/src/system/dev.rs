@@ -120,6 +120,11 @@ impl DevCluster {
         Ok(Frozen::new(Some(self.pid(node)?)))
     }
 
+    /// The nodes that were started together.
+    pub(crate) fn processes(&self) -> &[u32] {
+        &self.servers.processes
+    }
+
     pub(crate) fn pid(&self, node: usize) -> Result<u32, BoxError> {
         // Only `dynamo-node dev` writes a pid file.
         match self.nodes.get(&node) {
@@ -182,7 +187,8 @@ impl DevCluster {
         sent.ok_or_else(|| format!("unexpected output of `dynamo-node dev zones`: {state}").into())
     }
 
-    async fn run(&self, program: &str, line: &str, more: &[&str]) -> Result<String, BoxError> {
+    /// Runs one of the programs, and returns its standard output.
+    pub(crate) async fn run(&self, program: &str, line: &str, more: &[&str]) -> Result<String, BoxError> {
         stdout(&format!("{program} {line}"), self.output(program, line, more).await?, &[0])
     }
 
@@ -204,7 +210,7 @@ fn run_line(node: usize) -> String {
     format!("run --config nodes/node-{node}/node.toml")
 }
 
-fn stdout(command: &str, output: Output, accepted_statuses: &[i32]) -> Result<String, BoxError> {
+pub(super) fn stdout(command: &str, output: Output, accepted_statuses: &[i32]) -> Result<String, BoxError> {
     if !output.status.code().is_some_and(|status| accepted_statuses.contains(&status)) {
         return Err(format!("`{command}` failed: {}", String::from_utf8_lossy(&output.stderr)).into());
     }

@@ -93,6 +93,10 @@ async fn connect(member: SocketAddr) -> Result<SendRequest<Bytes>, BoxError> {
 }
 
 impl Connections {
+    pub(super) fn leader(&self) -> Result<SocketAddr, BoxError> {
+        Ok(*self.0.first().ok_or("etcd has no members")?)
+    }
+
     pub(super) async fn session(&self, worker: usize) -> Result<WorkerSession, BoxError> {
         let members = try_join_all(self.0.iter().copied().map(connect)).await?;
         Ok(WorkerSession { members, worker, shared_swaps: 0, revisions: HashMap::new() })

@@ -174,6 +174,14 @@ impl System {
         &self.servers.processes
     }
 
+    /// Runs etcd's command line against its leader.
+    pub(crate) async fn etcdctl(&self, arguments: impl Iterator<Item = &str>) -> Result<(), BoxError> {
+        let Connections::Etcd(connections) = &self.connections else { return Err("it is not etcd".into()) };
+        let mut command = tokio::process::Command::new("etcdctl");
+        command.arg("--endpoints").arg(connections.leader()?.to_string()).args(arguments);
+        dev::stdout("etcdctl", command.kill_on_drop(true).output().await?, &[0]).map(drop)
+    }
+
     /// Connects all later sessions to the other servers, and returns the last one's process.
     #[cfg_attr(
         not(feature = "cassandra"),

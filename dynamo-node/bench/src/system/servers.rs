@@ -54,7 +54,7 @@ impl Drop for Frozen {
 }
 
 /// Whether the program is on `PATH` and can be started.
-pub(super) fn is_installed(program: &str) -> bool {
+pub(crate) fn is_installed(program: &str) -> bool {
     let status = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
     status.is_ok()
 }
