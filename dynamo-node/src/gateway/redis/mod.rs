@@ -7,15 +7,14 @@
 //! | `table` | the command table |
 //! | `session` | dispatch and connection commands |
 //! | `order`, `task` | order a command within its pipeline, and run it, batched with its neighbours if possible |
-//! | `transaction`, `check` | the `MULTI` queue, and validation of queued commands |
-//! | `exec`, `watch` | run a transaction, key by key |
+//! | `multi`, `scope` | transactions, and whether one may run |
 //! | `call`, `route` | a command as operations on one key, and whether they need consensus |
 //! | `reads` | plain reads, and the fetch that a run of them shares |
-//! | `eval`, `scripts`, `lua`, `workers`, `optimistic` | scripts: their commands, storage, sandbox, threads and commit |
+//! | `scripting`, `lua` | scripts, and their sandbox |
 //! | `server`, `info`, `diagnostics` | server commands |
 //! | `sentinel`, `failover` | discovery commands, and when clients are sent to another node |
 //! | `accounting` | counts commands, and applies rate limits |
-//! | `strings`, `collections`, `expiry`, `keyspace`, `size`, `flush` | data commands on a `database` |
+//! | `strings`, `collections`, `expiry`, `keyspace`, `rename`, `size`, `flush` | data commands on a `database` |
 //! | `contexts` | per-connection causal contexts, for buckets that keep siblings |
 
 mod accounting;
