@@ -66,7 +66,10 @@ pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
 async fn send_keys(call: &Arc<Call>, mut scanner: KeyScanner, output: &mut Lines) -> Result<Value, Problem> {
     let pool = &call.backend.memory.buffers;
     let mut left = call.query.limit.unwrap_or(usize::MAX);
-    while let Some(keys) = output.drive_while(scanner.next(&call.backend, KEYS_PAGE_MAX)).await?? {
+    // One key beyond the limit shows whether there are more.
+    let page_size =
+        |left: usize| u32::try_from(left).unwrap_or(u32::MAX).saturating_add(1).min(KEYS_PAGE_MAX);
+    while let Some(keys) = output.drive_while(scanner.next(&call.backend, page_size(left))).await?? {
         output.drive_while(call.caller.pace(&call.backend)).await?;
         let held = pool.charge();
         output
