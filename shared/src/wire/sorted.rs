@@ -59,7 +59,7 @@ pub(super) fn copy(bytes: &[u8]) -> Value {
     Value(Bytes::copy_from_slice(bytes))
 }
 
-/// The result of a lookup or count in the set or map that a read found. `None` for any other operation or contents.
+/// The result of a lookup, count or listing in the set or map that a read found. `None` for any other operation or contents.
 pub fn look_up(siblings: &[Sibling], operation: &Operation) -> Option<Output> {
     let [sibling] = siblings else { return None };
     let decode = || Sorted::decode(sibling.value.as_ref()?);
@@ -83,6 +83,12 @@ pub fn look_up(siblings: &[Sibling], operation: &Operation) -> Option<Output> {
             count(members.len())
         }
         (DataType::Map, Operation::CountFields) if let Sorted::Map(fields) = decode()? => count(fields.len()),
+        (DataType::Set, Operation::Members) if let Sorted::Set(members) = decode()? => {
+            Some(Output::Members(members.into_iter().map(copy).collect()))
+        }
+        (DataType::Map, Operation::Fields) if let Sorted::Map(fields) = decode()? => Some(Output::Fields(
+            fields.into_iter().map(|(field, value)| (copy(field), copy(value))).collect(),
+        )),
         _ => None,
     }
 }

@@ -104,8 +104,10 @@ impl Buffer {
     }
 
     fn set_len(&mut self, len: usize) {
+        if len / PAGE_BYTES != self.len / PAGE_BYTES {
+            self.charge.set(len - len % PAGE_BYTES);
+        }
         self.len = len;
-        self.charge.set(len - len % PAGE_BYTES);
     }
 }
 

@@ -1,5 +1,7 @@
 //! Replies and their encoding, and arguments as numbers and keywords.
 
+use std::fmt::NumBuffer;
+
 use bytes::Bytes;
 
 pub(super) use super::error::{Error, Prefix};
@@ -117,9 +119,12 @@ pub(super) fn encode(output: &mut Buffer, outcome: Outcome, is_resp3: bool) {
             }
         }
         Ok(Reply::Bulk(bytes) | Reply::Verbatim(_, bytes)) => {
-            line('$', &bytes.len());
-            output.extend(&bytes);
-            output.extend(b"\r\n");
+            // A large collection has thousands of these, so they avoid the allocation of `line`.
+            let mut digits = NumBuffer::new();
+            let length = bytes.len().format_into(&mut digits);
+            for part in [b"$", length.as_bytes(), b"\r\n", &bytes, b"\r\n"] {
+                output.extend(part);
+            }
         }
         Ok(Reply::NullArray) => line('*', &-1),
         Ok(Reply::MixedSet(all)) if is_resp3 => {
