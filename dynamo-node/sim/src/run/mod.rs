@@ -443,6 +443,10 @@ impl Run {
             return unstable(message.to_owned());
         }
         if let Some(message) = world.joiner_awaiting_readmission() {
+            // An upgrade can finish without it, and it cannot return with the former release.
+            if world.is_upgraded {
+                world.upgrade_next();
+            }
             return unstable(message);
         }
         let behind = world.member_with_stale_metadata().map(|message| (Check::OneRing, message));
