@@ -141,10 +141,9 @@ impl Batch {
             }
             self.write(to)?;
             // Ingest history and late responses until the next tick.
-            while let Ok(Some(response)) = timeout_at(next, self.input.next()).await {
-                if self.is_finished() {
-                    break;
-                }
+            while !self.is_finished()
+                && let Ok(Some(response)) = timeout_at(next, self.input.next()).await
+            {
                 self.ingest(response);
             }
         }

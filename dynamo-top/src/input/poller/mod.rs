@@ -149,6 +149,7 @@ impl Poller {
     pub async fn close(&mut self) {
         self.nodes.abort();
         self.lookup_task.abort_all();
-        self.nodes.observer.close(Duration::from_millis(200)).await;
+        // Long enough to send the closing packets. A node that is down would never acknowledge them.
+        self.nodes.observer.close(Duration::from_millis(1)).await;
     }
 }
