@@ -111,6 +111,7 @@ fn the_output_of_a_failed_compaction_is_deleted() {
         // Simulate another process filling the disk after the space check. It also takes all that could be
         // freed: obsolete tables, and the reserve, which is not recreated on a disk this full.
         await_condition("no other tables are left", || has_only_live_tables(engine));
+        await_condition("their blocks are freed", || !has_unlinked_files(disk));
         fs::remove_file(dir.join("RESERVE")).unwrap();
         take(disk, "more", left_bytes);
         await_condition("there is room for a half of it", || engine.compact_all(Space::Objects).is_err());
@@ -136,6 +137,13 @@ fn obsolete_tables_are_deleted_on_an_idle_store() {
 
 fn in_use_bytes(engine: &Engine) -> u64 {
     Space::ALL.iter().map(|&space| engine.table_bytes(space)).sum()
+}
+
+/// Whether this process still holds a deleted file of the disk, whose blocks the deleter will free.
+fn has_unlinked_files(disk: &Path) -> bool {
+    let descriptors = fs::read_dir("/proc/self/fd").unwrap();
+    let mut targets = descriptors.filter_map(|entry| fs::read_link(entry.ok()?.path()).ok());
+    targets.any(|target| target.starts_with(disk) && !target.exists())
 }
 
 /// Whether all table files are in use.
