@@ -281,7 +281,7 @@ impl Clients {
             && self.outage.is_none_or(|outage| outage.victim != sending.machine);
         if is_healthy
             && let Some((check, what)) =
-                service::judge(world, row, (entry, sending), &result, (self.outage, is_overtaken))
+                service::judge(world, row, entry, &result, (self.outage, is_overtaken))
         {
             let node = sending.machine + 1;
             let what = format!("{} request {} through the healthy n{node} {what}", row.key(), sending.entry);

@@ -36,8 +36,6 @@ pub(super) struct Sending {
     pub(super) wake_us: u64,
     /// `None` during a pause.
     pub(super) call: Option<CallId>,
-    /// Whether the last response said so. After a first round, the client is told of an unknown outcome instead.
-    pub(super) is_refused_as_late: bool,
     name: String,
     incarnation: u64,
     deadline_us: u64,
@@ -76,7 +74,6 @@ impl Sending {
             machine,
             wake_us: world.now_us,
             call: None,
-            is_refused_as_late: false,
             name: format!("{} request {}", key.row.key(), key.entries.len()),
             incarnation: world.machine(machine).incarnation,
             deadline_us: world.now_us + TIMEOUT_US,
@@ -95,7 +92,6 @@ impl Sending {
         // A long pause closes the daemon's connections, and ends the retries of their requests.
         if self.call.is_some() || self.is_lost(world) || paused_us >= LONG_PAUSE_MS * 1_000 {
             world.trace.line(world.now_us, None, || format!("{}: no response", self.name));
-            self.is_refused_as_late = false;
             return Progress::Done(Err(NO_RESPONSE));
         }
         if paused_us > 0 {
@@ -120,7 +116,6 @@ impl Sending {
         }
         world.trace.line(world.now_us, None, || format!("{}: {:?}", self.name, response.result));
         self.call = None;
-        self.is_refused_as_late = matches!(response.result, Err(Failure::Overtaken { .. }));
         let result = match self.retries.on_response(response, self.left_ms(world)) {
             Next::Again(pause_ms) => {
                 self.wake_us = world.now_us + pause_ms * 1_000;
@@ -135,7 +130,6 @@ impl Sending {
             put.context = Some(got.context.clone());
             let age_ms = self.retries.request(self.left_ms(world)).options.age_ms;
             if let Err(failure) = check_not_overtaken(got, request.sent_ms, age_ms) {
-                self.is_refused_as_late = true;
                 return Progress::Done(Err(failure));
             }
             self.retries = Retries::new(request);

@@ -5,7 +5,6 @@ use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::wire::rpc::{Answer, LATE_MS};
 
 use super::Outage;
-use super::sending::Sending;
 use crate::check::Check;
 use crate::typed::{Command, Entry};
 use crate::world::World;
@@ -17,7 +16,7 @@ use crate::world::exemptions::detection::{INTERRUPTED_MAX_US, QUEUED_MAX_US};
 pub(super) fn judge(
     world: &mut World,
     row: &Row,
-    (entry, sending): (&Entry, &Sending),
+    entry: &Entry,
     result: &Result<Answer, Failure>,
     (outage, is_overtaken): (Option<Outage>, bool),
 ) -> Option<(Check, String)> {
@@ -34,7 +33,7 @@ pub(super) fn judge(
             world.coverage.count("put beside an outage was overtaken by an update");
             None
         }
-        _ if sending.is_refused_as_late && took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
+        Failure::Overtaken { .. } if took_us >= LATE_MS * 1_000 && world.may_misdate_writes() => {
             world.coverage.count("late write failed because of a wrong clock");
             None
         }
