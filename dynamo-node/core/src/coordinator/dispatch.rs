@@ -17,7 +17,7 @@ use crate::record::row::Row;
 use crate::view::View;
 
 /// What an operation holds until it responds.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Holds {
     /// Whether it counts towards the limit on requests of its kind.
     pub(super) is_limited: bool,
@@ -25,8 +25,6 @@ pub(super) struct Holds {
     pub(super) turn: Option<Row>,
     /// The epoch of that turn.
     pub(super) fence: Option<Epoch>,
-    /// Whether it is a put's last round, and this node knows that no later write has taken a turn (rule P22).
-    pub(super) is_unrivalled: bool,
 }
 
 impl Coordinator {
@@ -92,7 +90,7 @@ impl Coordinator {
             }
             Route::Overtaken(result) => cx.answer(caller, view.state().version, result.map(Answer::Written)),
             Route::Coordinate => {
-                self.coordinate(cx, view, caller, request, Holds { is_limited, ..Holds::default() });
+                self.coordinate(cx, view, caller, request, Holds { is_limited, turn: None, fence: None });
             }
             Route::Forward(nodes) => self.forward(cx, view, Forward::new(cx, caller, request, nodes), false),
             Route::ForwardToQueue(nodes) => {
@@ -118,7 +116,7 @@ impl Coordinator {
         let mark = cx.mark();
         let id = request.id;
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        let started = operation::start(cx, view, op, caller, request, &holds, &self.never_retried);
+        let started = operation::start(cx, view, op, caller, request, holds.fence, &self.never_retried);
         let (mut operation, step) = match (started, traced) {
             (Ok(started), _) => started,
             (Err(refusal), None) => return refusal.send(cx, view, caller),

@@ -14,7 +14,7 @@ use super::resent::needs_pin;
 use super::settings::Settings;
 use crate::context::Context;
 use crate::record::row::Row;
-use crate::record::{Bounds, Content, Late, Write, lineage};
+use crate::record::{Bounds, Content, Write, lineage};
 use crate::time::Timestamp;
 use crate::version::context;
 use crate::view::View;
@@ -33,8 +33,6 @@ pub(super) struct RequestIdentity {
     /// Whether a second round that is outranked is followed by another.
     pub(super) repeats_rounds: bool,
     pub(super) arrival: Arrival,
-    /// See [`Late::unrivalled`].
-    pub(super) is_unrivalled: bool,
 }
 
 impl RequestIdentity {
@@ -46,14 +44,7 @@ impl RequestIdentity {
             is_resent: request.options.is_resent,
             repeats_rounds: request.options.repeats_rounds,
             arrival: Arrival::of(cx, request),
-            is_unrivalled: false,
         }
-    }
-
-    /// `None` unless the put is late by now (rule P22).
-    pub(super) fn late(self, cx: &Context<'_>) -> Option<Late> {
-        let late = self.arrival.late(cx, cx.cluster_time)?;
-        Some(if self.is_unrivalled { late.unrivalled() } else { late })
     }
 }
 

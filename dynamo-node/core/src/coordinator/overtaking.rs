@@ -15,7 +15,7 @@
 //!
 //! The timestamps come from different nodes' clocks. Where these differ by over 0.1 s, the excess adds to the promised half
 //! second. An update ignores a timestamp that is over a minute ahead only if its coordinator has held the key throughout,
-//! and has seen no later write. The last round of a put then ignores any that is in the future.
+//! and has seen no later write.
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::client::{Put, Written};

@@ -82,7 +82,7 @@ pub(super) struct FirstRound {
     outranked_by: Option<Stamp>,
     /// The time of a second round that a write needs because of its old stamp.
     renewal: Option<Stamp>,
-    /// Set if the write was late when it read the record. Otherwise that holds no later write, whatever its timestamps.
+    /// Set if the write was late when it began.
     late: Option<Late>,
     /// Kept if the sender does not support second rounds.
     write: Option<Box<Write>>,
@@ -125,10 +125,6 @@ impl FirstRound {
         self.outranked_by = self.outranked_by.max(outranked_by);
     }
 
-    pub(super) fn note_reread(&mut self, cx: &Context<'_>) {
-        self.late = self.late.or_else(|| self.identity.arrival.late(cx, cx.cluster_time));
-    }
-
     /// The quorum has stored `record`. `None`: the write is complete. A traced request is never retried, so it has no duplicates.
     pub(super) fn end(mut self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
         let RequestIdentity { id, sent_ms, stamping, repeats_rounds, arrival, .. } = self.identity;
@@ -140,7 +136,7 @@ impl FirstRound {
         // Typed entries that survive beside it are stamped higher.
         let is_outranked_here = !record.knows(id) || record.active_typed().is_some();
         if let Some(late) = self.late.or_else(|| arrival.late(cx, cx.cluster_time)) {
-            let is_overtaken_here = self.late.is_some() && is_outranked_here && record.has_overtaken(late);
+            let is_overtaken_here = is_outranked_here && record.has_overtaken(late);
             if is_overtaken_here || self.outranked_by.is_some_and(|rival| late.precedes(rival.wall)) {
                 let is_stored = record.knows(id);
                 let failure = (!is_stored).then(|| late.failure());

@@ -18,8 +18,6 @@ pub struct Late {
     pub(crate) has_no_removals: bool,
     /// Whether no later write of any kind has reached its coordinator.
     pub(crate) is_last: bool,
-    /// How far a timestamp may be ahead of the coordinator's clock before it is implausible.
-    lead_max_ms: u64,
 }
 
 impl Late {
@@ -29,20 +27,6 @@ impl Late {
             age_ms,
             has_no_removals: false,
             is_last: false,
-            lead_max_ms: WAIT_MAX_MS,
-        }
-    }
-
-    /// For the last round of a put that has kept its key's turn, and that no write has followed at its coordinator.
-    ///
-    /// Its stamp is fixed, so a later write from a fast clock outranks it, unless another clock was faster still. Even
-    /// then, the put undoes only a write that followed it by less than the error of that write's clock.
-    pub(crate) fn unrivalled(self) -> Self {
-        Self {
-            has_no_removals: true,
-            is_last: true,
-            lead_max_ms: self.age_ms.saturating_sub(LATE_MS),
-            ..self
         }
     }
 
@@ -53,7 +37,7 @@ impl Late {
 
     /// Whether a time is from a clock that was once wrong. It would otherwise refuse the key's slow updates until then.
     fn rules_out(self, written: Timestamp) -> bool {
-        let is_implausible = written.0 > self.arrived.0.saturating_add(self.age_ms + self.lead_max_ms);
+        let is_implausible = written.0 > self.arrived.0.saturating_add(self.age_ms + WAIT_MAX_MS);
         is_implausible && self.has_no_removals && self.is_last
     }
 

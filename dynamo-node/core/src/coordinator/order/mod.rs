@@ -275,8 +275,7 @@ impl Coordinator {
                             Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
                         }
                     } else {
-                        let holds =
-                            Holds { is_limited: false, turn: Some(row.clone()), fence, is_unrivalled: false };
+                        let holds = Holds { is_limited: false, turn: Some(row.clone()), fence };
                         self.coordinate(cx, view, caller, *request, holds);
                     }
                 }

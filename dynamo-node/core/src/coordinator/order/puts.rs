@@ -90,8 +90,7 @@ impl Coordinator {
         let permit = self.permit(cx, view, &row);
         if permit.allows(Kind::Put, cx.now.monotonic) && self.is_free(&row, Kind::Put) {
             let fence = epoch_of(view, &row, permit.number());
-            let holds = Holds { is_limited, turn: Some(row), fence, is_unrivalled: false };
-            self.coordinate(cx, view, caller, request, holds);
+            self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
         } else {
             let deadline = deadline_of(cx, &request);
             self.wait(cx, view, row, (Write::Put(caller, Box::new(request)), Kind::Put), deadline);
@@ -110,16 +109,7 @@ impl Coordinator {
     ) {
         request.options.repeats_rounds = false;
         let fence = self.order.running_epoch(view, &row);
-        let arrival = Arrival::of(cx, &request);
-        let is_unrivalled = self.order.is_held_since(view, &row, arrival.cutoff())
-            && self.recent_writes.is_last(&row, arrival);
-        self.coordinate(
-            cx,
-            view,
-            caller,
-            request,
-            Holds { is_limited, turn: Some(row), fence, is_unrivalled },
-        );
+        self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
     }
 
     /// Ends a put's turn after its response, unless a second round will follow.

@@ -119,7 +119,7 @@ impl Put {
             bounds.arrived = is_new.then_some(arrived);
         } else {
             bounds.arrived = Some(arrived);
-            bounds.late = identity.late(cx);
+            bounds.late = identity.arrival.late(cx, cx.cluster_time);
             put.blind = (put.fence.is_some() && is_blind(view, request)).then_some(identity.arrival);
         }
         put.round = FirstRound::of(cx, identity, &write, bounds.late).map_or(Round::Only, Round::First);
@@ -408,9 +408,6 @@ impl Put {
         if let Some(record) = record.filter(covers_write) {
             replication.record = record;
             replication.purge_epoch = purge_epoch;
-            if let Round::First(round) = &mut self.round {
-                round.note_reread(cx);
-            }
             self.send(cx, op, targets);
             return;
         }

@@ -215,46 +215,6 @@ fn a_slow_update_is_not_overtaken_by_a_write_from_a_time_of_fast_clocks() {
     }
 }
 
-/// Leaves the key with a timestamp that is several seconds ahead of every clock.
-fn write_with_fast_clocks(fixture: &mut Fixture, node: u64) {
-    fixture.skews_ms.extend((1..=4).map(|node| (node, 8_000)));
-    fixture.run_for(1_500);
-    write(fixture, node, &INCR);
-    fixture.skews_ms.clear();
-    fixture.run_for(1_500);
-}
-
-#[test]
-fn a_put_that_turns_late_between_its_rounds_yields_only_to_a_later_write() {
-    for (later, expected) in [(None, "delayed"), (Some(set("later")), "later")] {
-        let (mut fixture, [a, b, ..]) = cluster();
-        write_with_fast_clocks(&mut fixture, a);
-        let mut received = receive(&mut fixture, &set("delayed"));
-        fixture.run_for(300);
-        let first_round = fixture.send(a, received.0.request(4_700));
-        assert!(matches!(first_round, Ok(Answer::Outranked(_))), "{first_round:?}");
-        received.0.next(first_round, 4_700);
-        fixture.run_for(250);
-        later.iter().for_each(|later| write(&mut fixture, b, later));
-
-        let result = complete(&mut fixture, a, received);
-        assert_eq!(fixture.get(b, KEY), [expected], "{result:?}");
-        assert!(result.is_ok(), "{later:?}: {result:?}");
-    }
-}
-
-#[test]
-fn a_put_that_turns_late_during_its_first_round_is_not_overtaken_by_an_earlier_write() {
-    let (mut fixture, [a, b, c, _]) = cluster();
-    write_with_fast_clocks(&mut fixture, a);
-    write(&mut fixture, a, &set("earlier"));
-    let received = receive(&mut fixture, &set("delayed"));
-    fixture.run_for_precisely(390);
-    fixture.delay_links(&[[a, b], [a, c]], 8);
-    complete(&mut fixture, a, received).unwrap();
-    assert_eq!(fixture.get(b, KEY), ["delayed"]);
-}
-
 #[test]
 fn a_script_that_waited_for_a_quorum_does_not_undo_a_later_delete() {
     let mut fixture = with_bucket(ConflictPolicy::Lww, false);
