@@ -7,6 +7,7 @@ use super::deadline::{deadline_of, start_clock};
 use super::duplicates::Arrival;
 use super::forward::{Forward, put_of};
 use super::operation::{self, Operation};
+use super::overtaking::Snapshot;
 use super::route::Route;
 use super::{Coordinator, Entry, Step, confirm, trace, update};
 use crate::context::{Caller, Context, Mark};
@@ -17,7 +18,7 @@ use crate::record::row::Row;
 use crate::view::View;
 
 /// What an operation holds until it responds.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Holds {
     /// Whether it counts towards the limit on requests of its kind.
     pub(super) is_limited: bool,
@@ -25,6 +26,8 @@ pub(super) struct Holds {
     pub(super) turn: Option<Row>,
     /// The epoch of that turn.
     pub(super) fence: Option<Epoch>,
+    /// What the put's previous round has read, if the turn was kept since.
+    pub(super) previous: Option<Snapshot>,
 }
 
 impl Coordinator {
@@ -90,7 +93,7 @@ impl Coordinator {
             }
             Route::Overtaken(result) => cx.answer(caller, view.state().version, result.map(Answer::Written)),
             Route::Coordinate => {
-                self.coordinate(cx, view, caller, request, Holds { is_limited, turn: None, fence: None });
+                self.coordinate(cx, view, caller, request, Holds { is_limited, ..Holds::default() });
             }
             Route::Forward(nodes) => self.forward(cx, view, Forward::new(cx, caller, request, nodes), false),
             Route::ForwardToQueue(nodes) => {
@@ -116,7 +119,7 @@ impl Coordinator {
         let mark = cx.mark();
         let id = request.id;
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        let started = operation::start(cx, view, op, caller, request, holds.fence, &self.never_retried);
+        let started = operation::start(cx, view, op, caller, request, &holds, &self.never_retried);
         let (mut operation, step) = match (started, traced) {
             (Ok(started), _) => started,
             (Err(refusal), None) => return refusal.send(cx, view, caller),

@@ -72,6 +72,7 @@ pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bo
         is_all_or_nothing: false,
         arrived: None,
         late: None,
+        earlier: None,
     }
 }
 

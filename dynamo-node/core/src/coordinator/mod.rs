@@ -71,7 +71,7 @@ use never_retried::NeverRetried;
 use operation::Operation;
 use order::Order;
 use overload::Overload;
-use overtaking::RecentWrites;
+use overtaking::{RecentWrites, Snapshot};
 use reading::Reader;
 use resend::Acknowledgements;
 use silence::Silence;
@@ -88,6 +88,8 @@ struct RequestParams {
     log: TraceLog,
     /// The epoch of a write that keeps its key's order, and of the read before it.
     fence: Option<Epoch>,
+    /// What a put's previous round has read.
+    previous: Option<Snapshot>,
 }
 
 impl RequestParams {
@@ -95,7 +97,7 @@ impl RequestParams {
     fn for_update(cx: &Context<'_>, deadline: Instant, fence: Option<Epoch>, is_traced: bool) -> Self {
         let reader = Reader { wall: cx.cluster_time, reads_collections: true };
         let log = if is_traced { TraceLog::enabled(cx.now) } else { TraceLog::default() };
-        Self { caller: Caller::Round, deadline, reader, log, fence }
+        Self { caller: Caller::Round, deadline, reader, log, fence, previous: None }
     }
 }
 

@@ -5,6 +5,7 @@ use dynamo_types::wire::rpc::{Request, Stamping, Verb};
 
 use super::confirm::Confirm;
 use super::deadline::deadline_of;
+use super::dispatch::Holds;
 use super::forward::Forward;
 use super::get::Get;
 use super::inspect::Inspect;
@@ -23,7 +24,6 @@ use crate::context::{Caller, Context};
 use crate::fence::Access;
 use crate::ids::OpId;
 use crate::interface::measure::Kind;
-use crate::interface::message::Epoch;
 use crate::record::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -136,7 +136,7 @@ pub(super) fn start(
     op: OpId,
     caller: Caller,
     request: Request,
-    fence: Option<Epoch>,
+    holds: &Holds,
     never_retried: &NeverRetried,
 ) -> Result<(Operation, Step), Refusal> {
     let deadline = deadline_of(cx, &request);
@@ -145,7 +145,8 @@ pub(super) fn start(
     let (verb, log) = TraceLog::of(cx, verb);
     let wall = intake::reads_at(cx.cluster_time, sent_ms);
     let reader = Reader { wall, reads_collections: options.reads_collections };
-    let params = RequestParams { caller, deadline, reader, log, fence };
+    let params =
+        RequestParams { caller, deadline, reader, log, fence: holds.fence, previous: holds.previous.clone() };
     match verb {
         Verb::Get(asked) => {
             let (get, step) = Get::start(cx, view, op, params, asked, options.is_poll)?;
@@ -161,7 +162,7 @@ pub(super) fn start(
             if params.log.is_enabled() {
                 identity.stamping = Stamping::Coordinator;
             }
-            identity.repeats_rounds &= fence.is_some();
+            identity.repeats_rounds &= holds.fence.is_some();
             let (put, step) = Put::start(cx, view, op, params, identity, &asked, never_retried)?;
             Ok((Operation::Put(put), step))
         }

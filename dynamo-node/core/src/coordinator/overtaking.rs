@@ -15,7 +15,9 @@
 //!
 //! The timestamps come from different nodes' clocks. Where these differ by over 0.1 s, the excess adds to the promised half
 //! second. An update ignores a timestamp that is over a minute ahead only if its coordinator has held the key throughout,
-//! and has seen no later write.
+//! and has seen no later write. A put's second round ignores the writes that its first round read in time.
+
+use std::sync::Arc;
 
 use dynamo_types::error::Failure;
 use dynamo_types::wire::client::{Put, Written};
@@ -25,7 +27,7 @@ use dynamo_types::wire::update::{Operation, Update};
 use super::settings::{Overrides, Settings};
 use crate::context::Context;
 use crate::record::row::Row;
-use crate::record::{Late, STAMP_AGE_MAX_MS, is_additive};
+use crate::record::{Late, Record, STAMP_AGE_MAX_MS, is_additive};
 use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
@@ -79,6 +81,22 @@ impl Arrival {
     pub(super) fn wall(self, cx: &Context<'_>, now: Timestamp) -> Timestamp {
         let waited_ms = self.age_ms(cx) + u64::from(self.queued_ms);
         Timestamp(now.0.saturating_sub(waited_ms.min(STAMP_AGE_MAX_MS)))
+    }
+}
+
+/// A key's record, as a round of a put has read it.
+#[derive(Debug, Clone)]
+pub(super) struct Snapshot {
+    pub(super) record: Arc<Record>,
+    /// When the round asked the store for it.
+    pub(super) taken: Instant,
+}
+
+impl Snapshot {
+    /// The record, if it cannot hold a later write. `arrival` is that of the next round, because a round's age does not
+    /// include its own time in the network.
+    pub(super) fn if_in_time(&self, arrival: Arrival) -> Option<Arc<Record>> {
+        (self.taken <= arrival.cutoff()).then(|| Arc::clone(&self.record))
     }
 }
 

@@ -29,7 +29,7 @@ use dynamo_types::wire::rpc::Stamping;
 use super::intake::RequestIdentity;
 use crate::context::Context;
 use crate::record::{Late, Record, STAMP_AGE_MAX_MS, Write};
-use crate::time::Timestamp;
+use crate::time::{Instant, Timestamp};
 use crate::version::Stamp;
 
 /// With [`Stamping::Coordinator`], an older request may be a late duplicate of one that its sender has retried.
@@ -125,8 +125,15 @@ impl FirstRound {
         self.outranked_by = self.outranked_by.max(outranked_by);
     }
 
-    /// The quorum has stored `record`. `None`: the write is complete. A traced request is never retried, so it has no duplicates.
-    pub(super) fn end(mut self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
+    /// The quorum has stored `record`, as of `read_at`. `None`: the write is complete. A traced request is never retried,
+    /// so it has no duplicates.
+    pub(super) fn end(
+        mut self,
+        cx: &Context<'_>,
+        record: &Record,
+        read_at: Instant,
+        is_traced: bool,
+    ) -> Option<SecondRound> {
         let RequestIdentity { id, sent_ms, stamping, repeats_rounds, arrival, .. } = self.identity;
         // A reader has seen and replaced it. A second round would bring it back.
         if record.superseded.contains(id) {
@@ -136,7 +143,8 @@ impl FirstRound {
         // Typed entries that survive beside it are stamped higher.
         let is_outranked_here = !record.knows(id) || record.active_typed().is_some();
         if let Some(late) = self.late.or_else(|| arrival.late(cx, cx.cluster_time)) {
-            let is_overtaken_here = is_outranked_here && record.has_overtaken(late);
+            let may_hold_later_write = self.late.is_some() || read_at > arrival.cutoff();
+            let is_overtaken_here = may_hold_later_write && is_outranked_here && record.has_overtaken(late);
             if is_overtaken_here || self.outranked_by.is_some_and(|rival| late.precedes(rival.wall)) {
                 let is_stored = record.knows(id);
                 let failure = (!is_stored).then(|| late.failure());

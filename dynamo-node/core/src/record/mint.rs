@@ -1,6 +1,7 @@
 //! Applies a client's write to a record, creating (*minting*) a sibling with a new dot.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use dynamo_types::id::RequestId;
 use dynamo_types::map::ConflictPolicy;
@@ -46,7 +47,7 @@ pub struct Write {
 pub(super) const EXPIRED_SIBLINGS_FACTOR: u32 = 16;
 
 /// Limits on a record's growth. They apply only to client writes, never to replication (riak_kv #1156).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bounds {
     /// The maximum number of unexpired siblings.
     pub siblings_max: u32,
@@ -64,6 +65,8 @@ pub struct Bounds {
     pub arrived: Option<Timestamp>,
     /// Set if the write must not undo a later one (rule P22).
     pub late: Option<Late>,
+    /// The record as it was before the write turned late, so that it holds no later one.
+    pub earlier: Option<Arc<Record>>,
 }
 
 impl Bounds {
@@ -77,6 +80,7 @@ impl Bounds {
         is_all_or_nothing: false,
         arrived: None,
         late: None,
+        earlier: None,
     };
 }
 
@@ -120,7 +124,8 @@ impl Record {
             return Ok(Minted::Duplicate);
         }
         let is_blind = write.past.clock.is_empty() && write.stamp.is_none();
-        let is_overtaken = bounds.late.is_some_and(|late| self.has_overtaken(late));
+        let is_overtaken =
+            bounds.late.is_some_and(|late| self.has_overtaken_since(bounds.earlier.as_deref(), late));
         if is_blind && write.policy == ConflictPolicy::Siblings && self.is_deleted() && !is_overtaken {
             write.past = self.past();
             if write.ancestry == Ancestry::Context {

@@ -82,8 +82,15 @@ fn replaces_ttl(update: &Update) -> bool {
 impl Record {
     /// Whether the key has a write that began well after the late one.
     pub(crate) fn has_overtaken(&self, late: Late) -> bool {
-        let written = self.clock.entries().map(|(_, at)| at);
-        let written = written.chain(self.typed.as_ref().map(|typed| typed.changed.wall));
+        self.has_overtaken_since(None, late)
+    }
+
+    /// Like [`Self::has_overtaken`], but the writes in `earlier` do not count, whatever their timestamps.
+    pub(crate) fn has_overtaken_since(&self, earlier: Option<&Self>, late: Late) -> bool {
+        let is_new = |dot| earlier.is_none_or(|earlier| !earlier.clock.contains(dot));
+        let written = self.clock.entries().filter(|&(dot, _)| is_new(dot)).map(|(_, at)| at);
+        let typed = self.typed.as_ref().filter(|_| earlier.is_none_or(|earlier| earlier.typed != self.typed));
+        let written = written.chain(typed.map(|typed| typed.changed.wall));
         written.filter(|&at| !late.rules_out(at)).any(|at| late.precedes(at))
     }
 

@@ -93,7 +93,7 @@ impl Get {
         row: Row,
         settings: Settings,
     ) -> Box<Self> {
-        let RequestParams { caller, deadline, reader, log, fence } = params;
+        let RequestParams { caller, deadline, reader, log, fence, .. } = params;
         let list = list_for(view, &row, caller == Caller::Internal);
         let mut needed = settings.quorums.for_list(view.state(), &list.readers).r();
         if caller == Caller::Internal {

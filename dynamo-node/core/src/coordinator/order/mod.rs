@@ -275,7 +275,8 @@ impl Coordinator {
                             Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
                         }
                     } else {
-                        let holds = Holds { is_limited: false, turn: Some(row.clone()), fence };
+                        let holds =
+                            Holds { is_limited: false, turn: Some(row.clone()), fence, previous: None };
                         self.coordinate(cx, view, caller, *request, holds);
                     }
                 }

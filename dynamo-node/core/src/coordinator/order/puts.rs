@@ -13,7 +13,7 @@ use dynamo_types::wire::rpc::{Request, Stamping};
 
 use super::candidates::{gives_up_order, has_majority};
 use super::handover::{epoch_of, is_fenced};
-use super::queue::{Kept, Kind, Write};
+use super::queue::{Kept, Kind, Outranked, Write};
 use super::{COMPLETED_MAX, Order};
 use crate::context::{Caller, Context};
 use crate::coordinator::Coordinator;
@@ -49,8 +49,11 @@ pub(super) fn put_gives_up_order(cx: &Context<'_>, view: View<'_>, row: &Row, re
 impl Order {
     /// Whether the key's turn is kept for the second round of this put.
     pub(in crate::coordinator) fn awaits(&self, view: View<'_>, row: &Row, put: RequestId) -> bool {
-        self.keys.get(row).is_some_and(|key| key.outranked.iter().any(|(id, _)| *id == put))
-            && (!is_fenced(view, row) || self.may_continue(view, row))
+        self.outranked(row, put).is_some() && (!is_fenced(view, row) || self.may_continue(view, row))
+    }
+
+    fn outranked(&self, row: &Row, put: RequestId) -> Option<&Outranked> {
+        self.keys.get(row)?.outranked.iter().find(|outranked| outranked.put == put)
     }
 
     /// A ring change can take the partition from this node between two rounds.
@@ -90,7 +93,8 @@ impl Coordinator {
         let permit = self.permit(cx, view, &row);
         if permit.allows(Kind::Put, cx.now.monotonic) && self.is_free(&row, Kind::Put) {
             let fence = epoch_of(view, &row, permit.number());
-            self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
+            let holds = Holds { is_limited, turn: Some(row), fence, previous: None };
+            self.coordinate(cx, view, caller, request, holds);
         } else {
             let deadline = deadline_of(cx, &request);
             self.wait(cx, view, row, (Write::Put(caller, Box::new(request)), Kind::Put), deadline);
@@ -109,7 +113,8 @@ impl Coordinator {
     ) {
         request.options.repeats_rounds = false;
         let fence = self.order.running_epoch(view, &row);
-        self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence });
+        let previous = self.order.outranked(&row, request.id).map(|outranked| outranked.read.clone());
+        self.coordinate(cx, view, caller, request, Holds { is_limited, turn: Some(row), fence, previous });
     }
 
     /// Ends a put's turn after its response, unless a second round will follow.
@@ -130,8 +135,9 @@ impl Coordinator {
         // No second round follows a duplicate of a put that has completed.
         let is_duplicate = |is_first_round| is_first_round && order.completed.contains(&id);
         match ending {
-            Ending::Outranked { caller, is_first_round } if !is_duplicate(is_first_round) => {
-                key.outranked.push((id, Kept { since: cx.now.monotonic, caller }));
+            Ending::Outranked { caller, is_first_round, read } if !is_duplicate(is_first_round) => {
+                let kept = Kept { since: cx.now.monotonic, caller };
+                key.outranked.push(Outranked { put: id, kept, read });
             }
             Ending::Outranked { .. } | Ending::Failed => {}
             Ending::Overtaken => _ = key.complete(id),

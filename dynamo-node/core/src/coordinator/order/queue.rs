@@ -15,6 +15,7 @@ use dynamo_types::wire::rpc::{LATE_MS, Request};
 
 use super::tenure::handover_ms;
 use crate::context::{Caller, Context};
+use crate::coordinator::overtaking::Snapshot;
 use crate::coordinator::update::Waiter;
 use crate::time::Instant;
 use crate::view::View;
@@ -59,12 +60,20 @@ pub(super) struct Kept {
     pub(super) caller: Caller,
 }
 
+/// A put that awaits its second round.
+#[derive(Debug)]
+pub(super) struct Outranked {
+    pub(super) put: RequestId,
+    pub(super) kept: Kept,
+    pub(super) read: Snapshot,
+}
+
 /// The puts and the reservation that have a key's turn, and the requests that wait for it.
 #[derive(Debug, Default)]
 pub(super) struct KeyQueue {
     pub(super) running_puts: usize,
-    /// Puts that await their second round. An update in between would see them applied twice.
-    pub(super) outranked: Vec<(RequestId, Kept)>,
+    /// An update between their rounds would see them applied twice.
+    pub(super) outranked: Vec<Outranked>,
     pub(super) reservation: Option<(u64, Kept)>,
     pub(super) waiting: VecDeque<Queued>,
 }
@@ -96,7 +105,7 @@ impl KeyQueue {
 
     /// Stops waiting for a put's second round. Returns whether it was awaited.
     pub(super) fn complete(&mut self, put: RequestId) -> bool {
-        self.outranked.extract_if(.., |(id, _)| *id == put).count() > 0
+        self.outranked.extract_if(.., |outranked| outranked.put == put).count() > 0
     }
 
     /// Revokes the turns of second rounds and script commits that have timed out. `is_recalled`: another
@@ -113,7 +122,7 @@ impl KeyQueue {
         };
         let holds_up =
             |since| is_recalled && waited_ms(since) >= handover_ms(view) + cx.config.reroute_after_ms / 3;
-        self.outranked.retain(|&(_, kept)| !has_lapsed(kept) && !holds_up(kept.since));
+        self.outranked.retain(|&Outranked { kept, .. }| !has_lapsed(kept) && !holds_up(kept.since));
         // Consecutive reservations must not add up.
         let delays = self.waiting.iter().find(|queued| !matches!(queued.kind, Kind::Reserve(_)));
         self.reservation

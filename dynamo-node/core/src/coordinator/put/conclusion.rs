@@ -104,10 +104,12 @@ impl Put {
                 None => self.answer(cx, view),
                 Some(SecondRound::BySender(rival)) => {
                     let is_first_round = !matches!(self.stamping, Stamping::Above(_));
-                    let ending = self
-                        .response
-                        .caller()
-                        .map_or(Ending::Failed, |caller| Ending::Outranked { caller, is_first_round });
+                    let ending = match (self.response.caller(), self.phase.replication()) {
+                        (Some(caller), Some(replication)) => {
+                            Ending::Outranked { caller, is_first_round, read: replication.snapshot() }
+                        }
+                        _ => Ending::Failed,
+                    };
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())), ending);
                 }
                 Some(SecondRound::Never { is_merged, .. }) if self.may_lose(is_merged) => {
@@ -159,7 +161,9 @@ impl Put {
         }
         let replication = self.phase.replication()?;
         match std::mem::take(&mut self.round) {
-            Round::First(round) => round.end(cx, &replication.record, self.log.is_enabled()),
+            Round::First(round) => {
+                round.end(cx, &replication.record, replication.read_at, self.log.is_enabled())
+            }
             round => {
                 self.round = round;
                 None

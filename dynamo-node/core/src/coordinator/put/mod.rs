@@ -103,6 +103,7 @@ impl Put {
         write.never_retried = never_retried.among(&write.past.requests);
         let is_first_round = !matches!(identity.stamping, Stamping::Above(_));
         let spread = Spread::plan(cx, view, list, settings, is_first_round.then_some(value_bytes))?;
+        let earlier = params.previous.as_ref().and_then(|read| read.if_in_time(identity.arrival));
         let mut put = Self::new(cx, view, params, identity.id, (row, spread, settings), value_bytes);
         let mut bounds = bounds(cx, view, settings);
         // The sender of this round may never send the next.
@@ -120,6 +121,7 @@ impl Put {
         } else {
             bounds.arrived = Some(arrived);
             bounds.late = identity.arrival.late(cx, cx.cluster_time);
+            bounds.earlier = earlier;
             put.blind = (put.fence.is_some() && is_blind(view, request)).then_some(identity.arrival);
         }
         put.round = FirstRound::of(cx, identity, &write, bounds.late).map_or(Round::Only, Round::First);
@@ -138,7 +140,7 @@ impl Put {
         (row, spread, settings): (Row, Spread, Settings),
         value_bytes: usize,
     ) -> Box<Self> {
-        let RequestParams { caller, deadline, reader, log, fence } = params;
+        let RequestParams { caller, deadline, reader, log, fence, .. } = params;
         let as_owner = spread.list.readers.contains(&cx.me.node);
         let holders = spread.list.holders.iter().copied();
         // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
@@ -231,8 +233,8 @@ impl Put {
     }
 
     pub(super) fn ending(&self) -> (RequestId, Ending) {
-        match self.response {
-            Response::Sent(ending) => (self.request, ending),
+        match &self.response {
+            Response::Sent(ending) => (self.request, ending.clone()),
             Response::Due(_) | Response::Ready(_) => (self.request, Ending::Failed),
         }
     }
@@ -375,6 +377,7 @@ impl Put {
         let delay_ms = view.members.measured_delay_ms(self.spread.list.holders.iter().copied());
         self.phase = Phase::Replicating(Replication {
             record,
+            read_at: self.stopwatch.began,
             minted: write_result.minted,
             purge_epoch: write_result.purge_epoch,
             is_outdated: false,
@@ -407,6 +410,7 @@ impl Put {
         };
         if let Some(record) = record.filter(covers_write) {
             replication.record = record;
+            replication.read_at = cx.now.monotonic;
             replication.purge_epoch = purge_epoch;
             self.send(cx, op, targets);
             return;

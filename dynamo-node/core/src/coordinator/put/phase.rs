@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use dynamo_types::error::Failure;
 
+use super::super::overtaking::Snapshot;
 use super::super::ranking::FirstRound;
 use super::super::resend::ResendTimer;
 use crate::context::Caller;
@@ -23,6 +24,8 @@ pub(super) enum Phase {
 #[derive(Debug)]
 pub(super) struct Replication {
     pub(super) record: Arc<Record>,
+    /// `record` holds no write that began after this.
+    pub(super) read_at: Instant,
     /// The write's dot, if this operation created the version.
     pub(super) minted: Option<Dot>,
     /// The purge epoch in which `record` was read (rule P9).
@@ -32,6 +35,12 @@ pub(super) struct Replication {
     /// When to retry the nodes that reported a placement or epoch mismatch.
     pub(super) retry_at: Option<Instant>,
     pub(super) resend: ResendTimer,
+}
+
+impl Replication {
+    pub(super) fn snapshot(&self) -> Snapshot {
+        Snapshot { record: Arc::clone(&self.record), taken: self.read_at }
+    }
 }
 
 impl Phase {
@@ -90,13 +99,14 @@ impl Response {
 }
 
 /// The result reported to a put's sender.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(in crate::coordinator) enum Ending {
     Written,
     /// The caller will send another round.
     Outranked {
         caller: Caller,
         is_first_round: bool,
+        read: Snapshot,
     },
     /// No further round can succeed (rule P22).
     Overtaken,

@@ -215,6 +215,90 @@ fn a_slow_update_is_not_overtaken_by_a_write_from_a_time_of_fast_clocks() {
     }
 }
 
+/// Leaves the key with a timestamp that is several seconds ahead of every clock.
+fn write_with_fast_clocks(fixture: &mut Fixture, node: u64) {
+    fixture.skews_ms.extend((1..=4).map(|node| (node, 8_000)));
+    fixture.run_for(1_500);
+    write(fixture, node, &INCR);
+    fixture.skews_ms.clear();
+    fixture.run_for(1_500);
+}
+
+fn lose_first_round(
+    fixture: &mut Fixture,
+    node: u64,
+    Received(retries, since_ms): &mut Received,
+    request: Request,
+) {
+    let result = fixture.send(node, request);
+    assert!(matches!(result, Ok(Answer::Outranked(_))), "{result:?}");
+    retries.next(result, u64::from(TIMEOUT_MS) - (fixture.now_ms - *since_ms));
+}
+
+#[test]
+fn a_put_that_turns_late_between_its_rounds_yields_only_to_a_later_write() {
+    for (later, expected) in [(None, "delayed"), (Some(set("later")), "later")] {
+        let (mut fixture, [a, b, ..]) = cluster();
+        write_with_fast_clocks(&mut fixture, a);
+        let mut received = receive(&mut fixture, &set("delayed"));
+        fixture.run_for(300);
+        let first_round = received.0.request(4_700);
+        lose_first_round(&mut fixture, a, &mut received, first_round);
+        fixture.run_for(250);
+        later.iter().for_each(|later| write(&mut fixture, b, later));
+
+        let result = complete(&mut fixture, a, received);
+        assert_eq!(fixture.get(b, KEY), [expected], "{result:?}");
+        assert!(result.is_ok(), "{later:?}: {result:?}");
+    }
+}
+
+#[test]
+fn a_late_second_round_yields_to_a_write_that_took_no_turn() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    split(&mut fixture, &[a, b], &[c, d]);
+    write_with_fast_clocks(&mut fixture, a);
+    let mut received = receive(&mut fixture, &set("delayed"));
+    fixture.run_for(300);
+    let first_round = received.0.request(4_700);
+    lose_first_round(&mut fixture, a, &mut received, first_round);
+    fixture.run_for(200);
+
+    fixture.skews_ms.extend([(c, 2_000), (d, 2_000)]);
+    write(&mut fixture, c, &set("later"));
+    let later = fixture.object(c, KEY).unwrap();
+    fixture.insert_record(a, KEY, &later);
+
+    let result = complete(&mut fixture, a, received);
+    assert!(result.is_err(), "{result:?}");
+    assert_ne!(fixture.get(a, KEY), ["delayed"]);
+}
+
+#[test]
+fn a_put_whose_first_round_was_held_up_in_the_network_yields_to_a_later_write() {
+    let (mut fixture, [a, b, ..]) = cluster();
+    let mut received = receive(&mut fixture, &set("delayed"));
+    let first_round = received.0.request(5_000);
+    fixture.run_for(600);
+    write(&mut fixture, b, &set("later"));
+    lose_first_round(&mut fixture, a, &mut received, first_round);
+
+    let result = complete(&mut fixture, a, received);
+    assert_eq!(fixture.get(b, KEY), ["later"], "{result:?}");
+}
+
+#[test]
+fn a_put_that_turns_late_during_its_first_round_is_not_overtaken_by_an_earlier_write() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    write_with_fast_clocks(&mut fixture, a);
+    write(&mut fixture, a, &set("earlier"));
+    let received = receive(&mut fixture, &set("delayed"));
+    fixture.run_for_precisely(390);
+    fixture.delay_links(&[[a, b], [a, c]], 8);
+    complete(&mut fixture, a, received).unwrap();
+    assert_eq!(fixture.get(b, KEY), ["delayed"]);
+}
+
 #[test]
 fn a_script_that_waited_for_a_quorum_does_not_undo_a_later_delete() {
     let mut fixture = with_bucket(ConflictPolicy::Lww, false);
