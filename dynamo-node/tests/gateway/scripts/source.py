@@ -49,9 +49,16 @@ def contents(port: int, databases: tuple[int, ...]) -> dict[tuple[int, bytes], t
     found = {}
     for number in databases:
         client: Any = redis.Redis("127.0.0.1", port, db=number, socket_timeout=30)
-        for key in client.scan_iter(count=1000):
-            read = {b"string": client.get, b"hash": client.hgetall, b"set": client.smembers}[client.type(key)]
-            found[number, key] = (read(key), client.pexpiretime(key))
+        keys = list(client.scan_iter(count=1000))
+        batch = client.pipeline(transaction=False)
+        for key in keys:
+            batch.type(key).pexpiretime(key)
+        described = batch.execute()
+        read = {b"string": batch.get, b"hash": batch.hgetall, b"set": batch.smembers}
+        for key, kind in zip(keys, described[::2], strict=True):
+            read[kind](key)
+        for key, value, deadline in zip(keys, batch.execute(), described[1::2], strict=True):
+            found[number, key] = (value, deadline)
     return found
 
 
