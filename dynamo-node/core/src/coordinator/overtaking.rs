@@ -93,8 +93,8 @@ pub(super) struct Snapshot {
 }
 
 impl Snapshot {
-    /// The record, if it cannot hold a later write. `arrival` is that of the next round, because a round's age does not
-    /// include its own time in the network.
+    /// The record, if it cannot hold a later write. `arrival` is that of the next round, because a round's age can lack
+    /// its own time in the network.
     pub(super) fn if_in_time(&self, arrival: Arrival) -> Option<Arc<Record>> {
         (self.taken <= arrival.cutoff()).then(|| Arc::clone(&self.record))
     }
