@@ -1,6 +1,7 @@
 //! Forwards an update to its coordinator. After silence it is never resent, because the first copy may still be applied.
 //!
-//! So an owner is probed first, and one that has just died costs a delay instead of an unknown outcome.
+//! So an owner is probed first, and one that has just died costs a delay instead of an unknown outcome. A request that
+//! only reads has no unknown outcome, so its sender retries it.
 
 use std::collections::VecDeque;
 
@@ -8,7 +9,7 @@ use dynamo_types::error::{BusyCause, Failure, Outcome};
 use dynamo_types::id::NodeId;
 use dynamo_types::wire::rpc::{Answer, Request, Response};
 
-use super::{UNKNOWN_AFTER_MS, convergent, unavailable, unknown, value_bytes};
+use super::{UNKNOWN_AFTER_MS, convergent, may_write, unavailable, unknown, value_bytes};
 use crate::context::{Caller, Context};
 use crate::coordinator::deadline::left_ms;
 use crate::coordinator::order::POLL_MS;
@@ -70,8 +71,12 @@ impl Delegate {
 
     /// The caller, and the failure to report if `failure` aborts the operation.
     pub(in crate::coordinator) fn into_caller(self, failure: &Failure) -> (Option<Caller>, Failure) {
-        let unknown = self.proposer.map(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 });
+        let unknown = self.may_have_written().then_some(Failure::OutcomeUnknown { needed: 1, reached: 0 });
         (Some(self.caller), unknown.unwrap_or_else(|| failure.clone()))
+    }
+
+    fn may_have_written(&self) -> bool {
+        self.proposer.is_some() && may_write(&self.request.verb)
     }
 
     pub(in crate::coordinator) fn on(
@@ -184,7 +189,7 @@ impl Delegate {
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
-        let failure = self.proposer.map(|_| unknown(view)).or(self.last_failure.take());
+        let failure = self.may_have_written().then(|| unknown(view)).or(self.last_failure.take());
         self.answer(cx, view, Err(failure.unwrap_or_else(|| unavailable(view))))
     }
 

@@ -125,6 +125,13 @@ pub(super) fn is_update(verb: &Verb) -> bool {
     matches!(verb, Verb::Update(_) | Verb::TraceUpdate(_))
 }
 
+fn may_write(verb: &Verb) -> bool {
+    match verb {
+        Verb::Update(update) | Verb::TraceUpdate(update) => update.may_write(),
+        verb => put_of(verb).is_some(),
+    }
+}
+
 /// The quorums of an update that runs without consensus.
 pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
     let (Verb::Update(update) | Verb::TraceUpdate(update)) = verb else { return None };

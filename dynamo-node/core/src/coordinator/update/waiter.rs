@@ -268,7 +268,7 @@ impl Waiter {
     /// The caller, and the failure to report if `failure` aborts the request.
     pub(super) fn ending(&self, failure: &Failure) -> (Caller, Failure) {
         let failure = match *failure {
-            _ if !self.may_have_written() => failure.clone(),
+            _ if !self.may_write() || !self.may_have_written() => failure.clone(),
             Failure::QuorumNotMet { needed, reached, .. } => Failure::OutcomeUnknown { needed, reached },
             _ => Failure::OutcomeUnknown { needed: self.settings.quorums.nominal().n() / 2 + 1, reached: 0 },
         };

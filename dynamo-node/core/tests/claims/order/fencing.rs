@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
 use dynamo_core::interface::input::Input;
 use dynamo_core::interface::message::{Body, Question, Turn};
@@ -12,7 +13,7 @@ use dynamo_types::map::ConflictPolicy;
 use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::control::Command;
 use dynamo_types::wire::rpc::{Answer, Request, Stamping, Verb};
-use dynamo_types::wire::update::{Expiry, Operation, Output, SetCondition, Update};
+use dynamo_types::wire::update::{Contents, Expiry, Operation, Output, SetCondition, Update};
 
 use crate::consensus::{updated, with_bucket};
 use crate::fixture::{Fixture, RequestOptions};
@@ -353,6 +354,27 @@ fn an_update_that_reached_a_dying_coordinator_is_unknown_within_a_second() {
         let (waited_ms, result) = time(&mut fixture, call);
         assert!(matches!(result, Err(Failure::OutcomeUnknown { .. })), "{result:?}");
         assert!(waited_ms <= 1_000, "{waited_ms} simulated ms");
+    }
+}
+
+#[test]
+fn the_read_of_a_script_is_retried_after_it_reached_a_dying_coordinator() {
+    for is_linearizable in [false, true] {
+        let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
+        let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+        exact(&mut fixture, b, INCR).unwrap();
+        let mut read = Update::new(fixture.bucket(), fixture.row(KEY).key().clone(), Vec::new());
+        read.returns_contents = true;
+        read.reservation = Some(1);
+        let request = Request::new(RequestId(1_000), fixture.now_ms, 5_000, Verb::Update(read));
+        let mut retries = Retries::new(request);
+        fixture.stop(a);
+
+        let first = fixture.send(b, retries.request(5_000));
+        let next = retries.next(first, 4_000);
+        assert!(matches!(next, Next::Again(_)), "{is_linearizable}: {next:?}");
+        let found = updated(fixture.send(b, retries.request(4_000))).unwrap();
+        assert_eq!(found.contents, Some(Contents::Value("1".into(), None)));
     }
 }
 
