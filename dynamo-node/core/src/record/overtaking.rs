@@ -89,7 +89,8 @@ impl Record {
     pub(crate) fn has_overtaken_since(&self, earlier: Option<&Self>, late: Late) -> bool {
         let is_new = |dot| earlier.is_none_or(|earlier| !earlier.clock.contains(dot));
         let written = self.clock.entries().filter(|&(dot, _)| is_new(dot)).map(|(_, at)| at);
-        let typed = self.typed.as_ref().filter(|_| earlier.is_none_or(|earlier| earlier.typed != self.typed));
+        let is_typed_unchanged = earlier.is_some_and(|earlier| earlier.typed == self.typed);
+        let typed = if is_typed_unchanged { None } else { self.typed.as_ref() };
         let written = written.chain(typed.map(|typed| typed.changed.wall));
         written.filter(|&at| !late.rules_out(at)).any(|at| late.precedes(at))
     }
