@@ -8,11 +8,12 @@ use dynamo_sim::options::{Options, Presets};
 use dynamo_sim::races::Maintenance;
 use dynamo_sim::setup::{LWW, Setup};
 use dynamo_sim::typed::{Shape, Usage};
-use dynamo_types::error::Failure;
+use dynamo_types::error::{Failure, Outcome};
 use dynamo_types::wire::admin::BucketExpects;
 use dynamo_types::wire::control::Command;
+use dynamo_types::wire::rpc::Verb;
 use dynamo_types::wire::settings::BucketConfigPatch;
-use dynamo_types::wire::update::{Expiry, Operation, SetCondition, TtlCondition};
+use dynamo_types::wire::update::{Expiry, Operation, SetCondition, TtlCondition, Update};
 
 use super::{KEY, assert_catches, assert_passes, fails, far};
 use crate::regressions::is_replication;
@@ -78,6 +79,22 @@ fn each_site_grants_a_lock_until_local_conditions_are_turned_off() {
     t.advance(1_000);
     assert_eq!(t.node(1).elements(KEY), [] as [String; 0]);
     assert_eq!(lock(t, 1, KEY), Ok(false));
+}
+
+#[test]
+fn a_read_under_local_conditions_changes_nothing_when_the_disks_stall() {
+    let t = &mut Cluster::with_setup(Setup { local_conditions: Some(LWW), ..far(&[3, 3], &[]) });
+    t.bucket = LWW;
+    assert_eq!(lock(t, 1, KEY), Ok(true));
+    t.advance(1_000);
+    (1..=3).for_each(|node| t.node(node).stall_writes(60_000));
+
+    for node in 1..=3 {
+        let mut read = Update::new(LWW, t.row(KEY).key().clone(), Vec::new());
+        read.returns_contents = true;
+        let failure = t.node(node).request(None, Verb::Update(read)).unwrap_err();
+        assert_eq!(failure.outcome(), Outcome::Unchanged, "node {node}: {failure:?}");
+    }
 }
 
 fn unready(t: &mut Cluster) -> Vec<usize> {
