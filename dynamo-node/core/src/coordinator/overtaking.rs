@@ -14,7 +14,9 @@
 //! | Any other | It changes nothing, gets no second round, and fails. |
 //!
 //! The timestamps come from different nodes' clocks. Where these differ by over 0.1 s, the excess adds to the promised half
-//! second. An update ignores a timestamp that is over a minute ahead only if its coordinator has held the key throughout,
+//! second for puts and additions. Other updates go by the earliest clock, and may fail needlessly instead.
+//!
+//! An update ignores a timestamp that is over a minute ahead only if its coordinator has held the key throughout,
 //! and has seen no later write. A put's second round ignores the writes that its first round read in time.
 
 use std::sync::Arc;

@@ -16,6 +16,7 @@ use crate::ids::OpId;
 use crate::interface::message::{Body, ComparedTime};
 use crate::metadata::ClusterState;
 use crate::time::{Instant, Now, Timestamp};
+use crate::version::WAIT_MAX_MS;
 
 /// A clock this close to the median is not corrected. A sample with a longer round trip is discarded.
 const TOLERANCE_MS: u64 = 1_000;
@@ -28,6 +29,8 @@ struct Peer {
     asked_at: Instant,
     awaited: Option<OpId>,
     offset_ms: Option<i64>,
+    /// An upper bound on the offset of its cluster time, so that a slow reply does not suggest a slow clock.
+    cluster_offset_ms: Option<i64>,
 }
 
 /// What supports this node's cluster time since its start.
@@ -66,6 +69,14 @@ impl Clocks {
             return now.wall;
         }
         Timestamp(now.wall.0.saturating_add_signed(correction))
+    }
+
+    /// The earliest cluster time of any member that may have written during a request's wait.
+    pub(crate) fn earliest(&self, now: Now) -> Timestamp {
+        let recent = self.peers.values().filter(|peer| now.monotonic.since_ms(peer.asked_at) <= WAIT_MAX_MS);
+        let offsets = recent.filter_map(|peer| peer.cluster_offset_ms);
+        let times = offsets.map(|offset| Timestamp((now.monotonic.0 / 1_000).saturating_add_signed(offset)));
+        times.fold(self.read(now), Timestamp::min)
     }
 
     /// Whether the cluster time rests on more than this node's clock, unless there is no other.
@@ -125,6 +136,7 @@ impl Clocks {
         let read_at = peer.asked_at.plus_ms(round_trip_ms / 2);
         let offset = offset_ms(wall, read_at);
         peer.offset_ms = Some(offset);
+        peer.cluster_offset_ms = compared.0.map(|time| offset_ms(time, peer.asked_at));
         self.update_median();
         let agrees = offset.abs_diff(offset_ms(cx.now.wall, cx.now.monotonic)) <= TOLERANCE_MS;
         if agrees || self.median_range.is_some() {

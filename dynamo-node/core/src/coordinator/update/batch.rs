@@ -10,7 +10,7 @@ use dynamo_types::wire::rpc::{Answer, Stamping};
 use dynamo_types::wire::update::{Contents, Operation, Precondition, Update, Version};
 
 use super::poll::Findings;
-use super::waiter::{Evaluated, Task, Waiter};
+use super::waiter::{Evaluated, Task, Waiter, Writers};
 use super::{needed, unavailable, unknown};
 use crate::context::Context;
 use crate::coordinator::reading::{Reader, get_response, siblings_of};
@@ -243,14 +243,28 @@ impl<'a> Draft<'a> {
     }
 
     fn late(&self, cx: &Context<'_>, waiter: &Waiter) -> Option<Late> {
-        let mut late = waiter.late(cx, self.latest)?;
+        if !waiter.arrival().is_late(cx) {
+            return None;
+        }
+        // Another proposer's majority shares an owner with this one, so it has dated nothing before the earliest clock.
+        let writers = if self.is_sole_proposer(cx, waiter) {
+            Writers::ThisNode(self.latest)
+        } else {
+            Writers::Any(self.earliest)
+        };
+        waiter.late(cx, self.view, writers)
+    }
+
+    /// Whether only this node has written the key while a request waited.
+    fn is_sole_proposer(&self, cx: &Context<'_>, waiter: &Waiter) -> bool {
+        if waiter.mandate.is_unbroken {
+            // Without a fence, another proposer can come between two rounds of one request.
+            return self.is_own || waiter.mandate.fence.is_some();
+        }
         // No tenure shows who has coordinated a linearizable key.
-        late.has_no_removals |= self.is_own
+        self.is_own
             && self.view.state().is_linearizable(self.row.bucket())
-            && !self.view.members.schedule.was_impaired_since(cx, waiter.arrival().instant());
-        // Without a fence, another proposer can come between two rounds of one request.
-        late.has_no_removals &= self.is_own || waiter.mandate.fence.is_some();
-        Some(late)
+            && !self.view.members.schedule.was_impaired_since(cx, waiter.arrival().instant())
     }
 
     /// In a bucket that was made linearizable, an earlier plain write may still arrive. It must not become a sibling.

@@ -9,7 +9,7 @@ use dynamo_types::wire::conditional::{RoundPhase, RoundStep};
 use dynamo_types::wire::rpc::Answer;
 use dynamo_types::wire::update::{Operation, Update, Updated};
 
-use super::waiter::{Evaluated, Waiter, copies_value};
+use super::waiter::{Evaluated, Waiter, Writers, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace, unavailable};
 use crate::context::Context;
 use crate::coordinator::get::Get;
@@ -319,11 +319,11 @@ impl Converge {
         let mut updates = Vec::with_capacity(self.batch.len());
         updates.extend(self.batch.iter().filter_map(Waiter::update).cloned());
         let arrivals = self.batch.iter().map(|waiter| waiter.arrival().wall(cx, cx.cluster_time));
-        let late = self
-            .batch
-            .iter()
-            .enumerate()
-            .filter_map(|(at, waiter)| Some((at, waiter.late(cx, cx.cluster_time)?)));
+        let late = self.batch.iter().enumerate().filter_map(|(at, waiter)| {
+            let now = cx.cluster_time;
+            let writers = if waiter.mandate.is_unbroken { Writers::ThisNode(now) } else { Writers::Any(now) };
+            Some((at, waiter.late(cx, view, writers)?))
+        });
         // An update that has given up the order can still reach a majority, and then it counts as part of the order.
         let is_ordered = view.state().has_epochs() && view.state().is_ordered(self.row.bucket());
         let is_in_order = (self.fence.is_some() || (is_ordered && self.has_read_majority))

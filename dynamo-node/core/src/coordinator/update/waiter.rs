@@ -60,6 +60,13 @@ pub(in crate::coordinator) struct Mandate {
     pub(in crate::coordinator) is_new: bool,
 }
 
+/// Who may have written a key while a request waited, and the time by the clock that dates such writes.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Writers {
+    ThisNode(Timestamp),
+    Any(Timestamp),
+}
+
 /// A request that waits for a decision.
 #[derive(Debug)]
 pub(in crate::coordinator) struct Waiter {
@@ -205,11 +212,21 @@ impl Waiter {
         !self.is_convergent || self.settings.needs_majority
     }
 
-    /// `None` unless it is late (rule P22). `now` is the clock that stamps the key's writes.
-    pub(super) fn late(&self, cx: &Context<'_>, now: Timestamp) -> Option<Late> {
+    /// `None` unless it is late (rule P22).
+    pub(super) fn late(&self, cx: &Context<'_>, view: View<'_>, writers: Writers) -> Option<Late> {
+        if !self.arrival().is_late(cx) {
+            return None;
+        }
+        let now = match writers {
+            Writers::ThisNode(now) => now,
+            // An addition stays writable beside a wrong clock.
+            Writers::Any(now) if self.is_convergent && !self.needs_read() => now,
+            // A later write must not seem earlier because its coordinator's clock is behind.
+            Writers::Any(now) => now.min(view.members.clocks.earliest(cx.now)),
+        };
         let mut late = self.arrival().late(cx, now)?;
         // A later removal by this node would have kept the request from its turn.
-        late.has_no_removals = self.mandate.is_unbroken;
+        late.has_no_removals = matches!(writers, Writers::ThisNode(_));
         late.is_last = self.mandate.is_last;
         Some(late)
     }

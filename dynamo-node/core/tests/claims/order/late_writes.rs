@@ -21,6 +21,8 @@ enum Write {
     Put(Option<&'static str>),
     PutToOneReplica(&'static str),
     Update(Operation),
+    /// An update whose reply needs a majority, as the Redis gateway sends INCR and DEL.
+    Exact(Operation),
     /// An increment that also sets this TTL, as rate limiters do.
     Limit(u64),
 }
@@ -64,9 +66,11 @@ fn receive(fixture: &mut Fixture, write: &Write) -> Received {
             let options = RequestOptions { w: Some(1), ..RequestOptions::default() };
             Verb::Put(fixture.put_of(KEY, Some(value), &options))
         }
-        Write::Update(operation) => {
+        Write::Update(operation) | Write::Exact(operation) => {
             let mut update = update(fixture, vec![operation.clone()]);
             update.allows_resets = true;
+            let is_exact = matches!(write, Write::Exact(_));
+            update.convergent.iter_mut().for_each(|quorums| quorums.needs_majority = is_exact);
             Verb::Update(update)
         }
         Write::Limit(ttl_ms) => {
@@ -106,7 +110,15 @@ fn overtake(
     delayed: &Write,
     later: &[Write],
 ) -> (Result<Answer, Failure>, Contents, Contents) {
-    let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
+    overtake_in(with_bucket(ConflictPolicy::Lww, is_linearizable), changes_coordinator, delayed, later)
+}
+
+fn overtake_in(
+    mut fixture: Fixture,
+    changes_coordinator: bool,
+    delayed: &Write,
+    later: &[Write],
+) -> (Result<Answer, Failure>, Contents, Contents) {
     let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
     write(&mut fixture, a, &DEL);
     let received = receive(&mut fixture, delayed);
@@ -212,6 +224,73 @@ fn a_slow_update_is_not_overtaken_by_a_write_from_a_time_of_fast_clocks() {
         fixture.run_for(500);
         let result = complete(&mut fixture, a, received);
         assert_eq!(result.is_ok(), !is_followed, "{is_linearizable}: {result:?}");
+    }
+}
+
+/// Clusters that cannot correct the first owner's clock, because half of the nodes share its error.
+fn with_wrong_clocks(is_linearizable: bool, sign: i64) -> [Fixture; 2] {
+    [900, 60_000].map(|skew_ms| {
+        let mut fixture = with_bucket(ConflictPolicy::Lww, is_linearizable);
+        let owners = fixture.owners(KEY);
+        let wrong = [owners[0], (1..=4).find(|node| !owners.contains(node)).unwrap()];
+        fixture.skews_ms.extend(wrong.map(|node| (node, sign * skew_ms)));
+        fixture.run_for(3_000);
+        fixture
+    })
+}
+
+#[test]
+fn a_delayed_update_yields_to_a_later_write_although_its_clock_is_fast() {
+    let exact_incr = Write::Exact(Operation::Increment(1));
+    let cases = [
+        (Write::Update(swap("old")), DEL),
+        (Write::Update(swap("old")), set("new")),
+        (exact_incr.clone(), DEL),
+        (exact_incr, set("5")),
+        (Write::Exact(Operation::Delete), set("new")),
+        (srem("x"), sadd("x")),
+    ];
+    for (delayed, later) in &cases {
+        for fixture in with_wrong_clocks(false, 1) {
+            let (result, before, after) = overtake_in(fixture, true, delayed, std::slice::from_ref(later));
+            assert_eq!(after, before, "{delayed:?}, {later:?}: {result:?}");
+        }
+    }
+}
+
+#[test]
+fn a_stalled_proposer_with_a_fast_clock_does_not_undo_a_delete() {
+    for mut fixture in with_wrong_clocks(true, 1) {
+        let [a, b, c] = fixture.owners(KEY).try_into().unwrap();
+        write(&mut fixture, a, &set("first"));
+        fixture.split(a, b);
+        fixture.run_for(1_500);
+        fixture.is_lost = |body| matches!(body, Body::AskVote(_));
+        let delayed = Verb::Update(update(&fixture, vec![swap("old")]));
+        let call = fixture.begin(TIMEOUT_MS, a, None, delayed);
+        fixture.run_for(600);
+        fixture.is_lost = |_| false;
+        fixture.lose(a, c);
+        write(&mut fixture, b, &DEL);
+        fixture.heal();
+
+        let result = fixture.await_reply(call);
+        assert_eq!(contents(&mut fixture, b), Contents::Absent, "{result:?}");
+    }
+}
+
+#[test]
+fn an_update_that_only_queued_succeeds_whatever_the_clock() {
+    for (is_linearizable, sign) in [(false, -1), (false, 1), (true, -1), (true, 1)] {
+        for mut fixture in with_wrong_clocks(is_linearizable, sign) {
+            let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
+            write(&mut fixture, a, &Write::Update(swap("old")));
+            let received = receive(&mut fixture, &Write::Update(swap("new")));
+            fixture.run_for(600);
+
+            let result = complete(&mut fixture, a, received);
+            assert_eq!(fixture.get(b, KEY), ["new"], "{is_linearizable}, {sign}: {result:?}");
+        }
     }
 }
 
