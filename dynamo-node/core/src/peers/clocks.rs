@@ -18,8 +18,11 @@ use crate::metadata::ClusterState;
 use crate::time::{Instant, Now, Timestamp};
 use crate::version::WAIT_MAX_MS;
 
-/// A clock this close to the median is not corrected. A sample with a longer round trip is discarded.
-const TOLERANCE_MS: u64 = 1_000;
+/// A clock this close to the median is not corrected, so two nodes stay within the margin of late writes (rule P22).
+const TOLERANCE_MS: u64 = 50;
+
+/// Two clocks this close agree. A sample with a longer round trip is discarded.
+const AGREEMENT_MS: u64 = 1_000;
 
 /// How many peers are sampled in one gossip interval.
 const SAMPLES_PER_ROUND: usize = 2;
@@ -29,6 +32,8 @@ struct Peer {
     asked_at: Instant,
     awaited: Option<OpId>,
     offset_ms: Option<i64>,
+    /// How wrong that offset may be: half of its round trip.
+    error_ms: u64,
     /// An upper bound on the offset of its cluster time, so that a slow reply does not suggest a slow clock.
     cluster_offset_ms: Option<i64>,
 }
@@ -50,6 +55,8 @@ pub(crate) struct Clocks {
     peers: BTreeMap<NodeId, Peer>,
     /// The offsets between which this node's clock would be a median. `None`: too few peers are known to outvote it.
     median_range: Option<(i64, i64)>,
+    /// The errors of the samples cannot move the median by more.
+    median_error_ms: u64,
     basis: Basis,
     own_offset_ms: i64,
     next_round: Instant,
@@ -65,7 +72,7 @@ impl Clocks {
         };
         let own = offset_ms(now.wall, now.monotonic);
         let correction = own.clamp(low, high).saturating_sub(own);
-        if correction.unsigned_abs() <= TOLERANCE_MS {
+        if correction.unsigned_abs() <= TOLERANCE_MS + self.median_error_ms {
             return now.wall;
         }
         Timestamp(now.wall.0.saturating_add_signed(correction))
@@ -130,15 +137,16 @@ impl Clocks {
             self.basis = Basis::Compared;
             return;
         }
-        if round_trip_ms > TOLERANCE_MS {
+        if round_trip_ms > AGREEMENT_MS {
             return;
         }
-        let read_at = peer.asked_at.plus_ms(round_trip_ms / 2);
+        peer.error_ms = round_trip_ms / 2;
+        let read_at = peer.asked_at.plus_ms(peer.error_ms);
         let offset = offset_ms(wall, read_at);
         peer.offset_ms = Some(offset);
         peer.cluster_offset_ms = compared.0.map(|time| offset_ms(time, peer.asked_at));
         self.update_median();
-        let agrees = offset.abs_diff(offset_ms(cx.now.wall, cx.now.monotonic)) <= TOLERANCE_MS;
+        let agrees = offset.abs_diff(offset_ms(cx.now.wall, cx.now.monotonic)) <= AGREEMENT_MS;
         if agrees || self.median_range.is_some() {
             self.basis = Basis::Compared;
         } else if self.basis != Basis::Compared
@@ -160,9 +168,31 @@ impl Clocks {
         // Up to this many peers can be on one side without forming a majority of all clocks.
         let half = offsets.len().div_ceil(2);
         self.median_range = offsets.iter().rev().nth(half).copied().zip(offsets.get(half).copied());
+        let mut errors: Vec<u64> = self.peers.values().map(|peer| peer.error_ms).collect();
+        errors.sort_unstable();
+        self.median_error_ms = errors.iter().rev().nth(half).copied().unwrap_or(0);
     }
 }
 
 fn offset_ms(wall: Timestamp, monotonic: Instant) -> i64 {
     wall.0.checked_signed_diff(monotonic.0 / 1_000).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_is_corrected_only_by_more_than_its_samples_can_be_wrong() {
+        let now = Now { monotonic: Instant(0), wall: Timestamp(10_000) };
+        for (errors_ms, expected) in [([0, 0], 10_200), ([0, 200], 10_200), ([200, 200], 10_000)] {
+            let mut clocks = Clocks::default();
+            for (node, error_ms) in (1..).zip(errors_ms) {
+                let peer = Peer { offset_ms: Some(10_200), error_ms, ..Peer::default() };
+                clocks.peers.insert(NodeId(node), peer);
+            }
+            clocks.update_median();
+            assert_eq!(clocks.read(now), Timestamp(expected), "{errors_ms:?}");
+        }
+    }
 }

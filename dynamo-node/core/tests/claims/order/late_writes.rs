@@ -227,6 +227,20 @@ fn a_slow_update_is_not_overtaken_by_a_write_from_a_time_of_fast_clocks() {
     }
 }
 
+#[test]
+fn one_wrong_clock_does_not_let_a_delayed_put_undo_a_later_write() {
+    for (owner, skew_ms) in [(0, 200), (0, 900), (0, 60_000), (1, -200), (1, -900), (1, -60_000)] {
+        for later in [set("new"), DEL] {
+            let mut fixture = with_bucket(ConflictPolicy::Lww, false);
+            fixture.skews_ms.insert(fixture.owners(KEY)[owner], skew_ms);
+            fixture.run_for(3_000);
+            let (result, before, after) =
+                overtake_in(fixture, true, &set("old"), std::slice::from_ref(&later));
+            assert_eq!(after, before, "{skew_ms}, {later:?}: {result:?}");
+        }
+    }
+}
+
 /// Clusters that cannot correct the first owner's clock, because half of the nodes share its error.
 fn with_wrong_clocks(is_linearizable: bool, sign: i64) -> [Fixture; 2] {
     [900, 60_000].map(|skew_ms| {
