@@ -131,6 +131,22 @@ fn overtake_in(
     (result, before, contents(&mut fixture, b))
 }
 
+/// Stalls a consensus round of the first owner, while the second owner deletes the key. Returns that round's result.
+fn stall_past_a_delete(fixture: &mut Fixture, operation: Operation) -> Result<Answer, Failure> {
+    let [a, b, c] = fixture.owners(KEY).try_into().unwrap();
+    fixture.split(a, b);
+    fixture.run_for(1_500);
+    fixture.is_lost = |body| matches!(body, Body::AskVote(_));
+    let delayed = Verb::Update(update(fixture, vec![operation]));
+    let call = fixture.begin(TIMEOUT_MS, a, None, delayed);
+    fixture.run_for(600);
+    fixture.is_lost = |_| false;
+    fixture.lose(a, c);
+    write(fixture, b, &DEL);
+    fixture.heal();
+    fixture.await_reply(call)
+}
+
 #[test]
 fn a_delayed_write_leaves_later_ones_alone() {
     let expire = |expiry| Write::Update(Operation::Expire(expiry, TtlCondition::Always));
@@ -275,20 +291,9 @@ fn a_delayed_update_yields_to_a_later_write_although_its_clock_is_fast() {
 #[test]
 fn a_stalled_proposer_with_a_fast_clock_does_not_undo_a_delete() {
     for mut fixture in with_wrong_clocks(true, 1) {
-        let [a, b, c] = fixture.owners(KEY).try_into().unwrap();
+        let [a, b, _] = fixture.owners(KEY).try_into().unwrap();
         write(&mut fixture, a, &set("first"));
-        fixture.split(a, b);
-        fixture.run_for(1_500);
-        fixture.is_lost = |body| matches!(body, Body::AskVote(_));
-        let delayed = Verb::Update(update(&fixture, vec![swap("old")]));
-        let call = fixture.begin(TIMEOUT_MS, a, None, delayed);
-        fixture.run_for(600);
-        fixture.is_lost = |_| false;
-        fixture.lose(a, c);
-        write(&mut fixture, b, &DEL);
-        fixture.heal();
-
-        let result = fixture.await_reply(call);
+        let result = stall_past_a_delete(&mut fixture, swap("old"));
         assert_eq!(contents(&mut fixture, b), Contents::Absent, "{result:?}");
     }
 }
@@ -539,7 +544,7 @@ fn an_addition_that_waited_through_a_cut_does_not_undo_a_removal_in_a_linearizab
 
 #[test]
 fn an_increment_whose_round_was_interrupted_does_not_undo_a_delete_in_a_converted_bucket() {
-    let (mut fixture, [a, b, c, _]) = cluster();
+    let (mut fixture, [a, ..]) = cluster();
     let convert = Command::ConfigureBucket {
         name: "b".parse().unwrap(),
         expects: BucketExpects::Present,
@@ -548,16 +553,6 @@ fn an_increment_whose_round_was_interrupted_does_not_undo_a_delete_in_a_converte
     fixture.admin(a, convert).unwrap();
     fixture.run_for(2_000);
     write(&mut fixture, a, &INCR);
-    fixture.split(a, b);
-    fixture.run_for(1_500);
-    fixture.is_lost = |body| matches!(body, Body::AskVote(_));
-    let increment = Verb::Update(update(&fixture, vec![Operation::Increment(1)]));
-    let call = fixture.begin(TIMEOUT_MS, a, None, increment);
-    fixture.run_for(600);
-    fixture.is_lost = |_| false;
-    fixture.lose(a, c);
-    write(&mut fixture, b, &DEL);
-    fixture.heal();
-    let result = fixture.await_reply(call);
+    let result = stall_past_a_delete(&mut fixture, Operation::Increment(1));
     assert!(matches!(result, Err(Failure::Overtaken { .. })), "{result:?}");
 }
